@@ -69,6 +69,8 @@ const CopyFacts = z.object({
   savedMs: number.optional(),
   /** The time of the last backup of its history. Any backups between this time and its return belong to other data. */
   lastBackupMs: number.optional(),
+  /** Set if it was restored with a log that no service has replayed yet. */
+  isUnreplayed: flag,
   /** The saved release that has run on it. */
   release: text.optional(),
   /** The id of the project's restore that has replaced it. */

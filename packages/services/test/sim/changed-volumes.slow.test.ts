@@ -322,3 +322,19 @@ it.each(["shop_db", "shop"])("asks which copy an undo of %s means after a restor
   await expect(shop.restore({ volume }, "undoVolume")).rejects.toThrow(`add --id ${id}`);
   expect(await shop.restore({ volume, backup: id }, "undoVolume")).toMatch(/^returned to/);
 });
+
+it("returns to no copy whose log was never replayed, once the service has given up its log", async () => {
+  const { shop, operator, pass, now } = await start();
+  const atMs = now() - MINUTE_MS;
+  const scale = async (replicas: number) => {
+    await operator.call("scale", { replicas }, "shop-db");
+    await shop.settle();
+  };
+  await scale(0);
+  await shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+  await shop.restore({ volume: "shop-db" });
+  await scale(1);
+  await pass(2);
+  await shop.deploy(describeShop(1), { forgetData: ["shop_log"] });
+  await expect(shop.restore({ volume: "shop_db" }, "undoVolume")).rejects.toThrow("is incomplete without a log");
+});

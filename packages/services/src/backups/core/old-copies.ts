@@ -6,6 +6,7 @@ import { findProject } from "./code.ts";
 import { findParent } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
 import { isConsistent } from "./moments.ts";
+import { isAwaitingReplay } from "./replay.ts";
 import { findSavedRelease } from "./saved.ts";
 
 /** Returns the id by which users choose a copy. The copies that the restore of a project has left share one. */
@@ -30,12 +31,16 @@ export const listCopiedWith = (view: ServiceView, { operation, machineId }: OldC
 export function describeReplaced(view: ServiceView, volume: VolumeRecord, operation: OperationRecord): CopyFacts {
   const { backups, replaced } = volume;
   const last = backups.findLast((one) => isConsistent(one) && one.atMs >= (replaced?.atMs ?? 0));
-  const times = { savedMs: last?.atMs ?? replaced?.savedMs, lastBackupMs: last?.atMs ?? replaced?.lastBackupMs };
+  const facts = {
+    savedMs: last?.atMs ?? replaced?.savedMs,
+    lastBackupMs: last?.atMs ?? replaced?.lastBackupMs,
+    isUnreplayed: (!isLogVolume(volume) && isAwaitingReplay(view, volume)) || undefined,
+  };
   const parent = findParent(view, operation);
   if (parent !== undefined)
-    return { ...times, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
+    return { ...facts, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
   const project = findProject(view, volume);
-  return { ...times, release: project && findSavedRelease(view, project) };
+  return { ...facts, release: project && findSavedRelease(view, project) };
 }
 
 /**

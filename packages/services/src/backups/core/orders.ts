@@ -1,12 +1,12 @@
 // Turns the commands of users into operations.
 
 import { listOpen, requireFeature, type ServiceView } from "@keelson/service-records/core";
-import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import type { OldCopy, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { NAMED } from "../../data/core/volumes.ts";
 import { listOpenRestores } from "./holds.ts";
-import { addLogs, isLogVolume } from "./log-volumes.ts";
+import { addLogs, findRestoredSet, isLogGivenUp, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, isOnline } from "./machines.ts";
 import {
   findVolumes,
@@ -158,11 +158,23 @@ export function orderUndo(situation: Situation, name: string, request: Request):
     (volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId,
   );
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
+  for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
   const others = listKnownVolumes(situation).filter((volume) =>
     operations.some((one) => one === choose(volume)?.operation),
   );
   return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
+}
+
+/** A copy that was restored but never started is only a base backup. Its service must replay the log's copy. @throws ServiceError */
+function requireLogOfCopy(view: ServiceView, volume: VolumeRecord, copy: OldCopy | undefined): void {
+  if (copy?.isUnreplayed !== true) return;
+  const set = findRestoredSet(view, volume);
+  const hasLogCopy = set?.log.oldCopies.some(({ operation }) => operation === copy.operation) === true;
+  if (set !== undefined && hasLogCopy && !isLogGivenUp(view, set)) return;
+  throw new ServiceError(
+    `that old copy of ${formatName(volume)} is incomplete without a log that its service no longer has. Use fleetctl backup restore with --at for the project instead (see: fleetctl backup list)`,
+  );
 }
 
 /** After a restore and a move, which an update may have made, an undo could mean either. @throws ServiceError */
