@@ -9,19 +9,23 @@ import { guardPlace } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 export function protectOldCode(next: NextState): void {
-  const isBeginning = ({ name, before, after }: Difference) =>
-    isLive(before) && after !== undefined && hasOldReplicas(after) && (next.proposals.has(name) || !isLive(after));
   const differences = next.listDifferences();
-  const rules = differences.some(isBeginning) ? listHostRules(next.view.listedServices()) : [];
+  const rules = differences.some((one) => isBeginning(next, one)) ? listHostRules(next.view.listedServices()) : [];
   for (const difference of differences) {
     const { name, before, after } = difference;
     if (after === undefined) continue;
     const isGoingOn = before !== undefined && hasOldReplicas(before) && hasOldReplicas(after);
-    if (before !== undefined && isBeginning(difference))
+    if (before !== undefined && isBeginning(next, difference))
       next.update(name, { admitted: listAdmitted(rules, name), ways: chooseWays(before, after) });
     else if ((after.admitted ?? after.ways) !== undefined && !isGoingOn)
       next.update(name, { admitted: undefined, ways: undefined });
   }
+}
+
+/** Reports whether a change begins to replace or destroy code. A deploy can also take over the replicas of a service that is being destroyed. */
+function isBeginning(next: NextState, { name, before, after }: Difference): boolean {
+  if (before === undefined || after === undefined || !hasOldReplicas(after)) return false;
+  return next.proposals.has(name) || (isLive(before) && !isLive(after));
 }
 
 /** Returns the ways that a service keeps during a rollout, or undefined if they are those of its good spec. */
