@@ -121,6 +121,24 @@ function listLimits(record: ServiceRecord) {
   return [readAdmitted(record), ...yielded].filter((table) => table !== undefined);
 }
 
+/** Returns the rules of the hosts that a deploy drops, with the lists that it has for all hosts of their service. */
+function listDroppedRules(record: ServiceRecord): HostRule[] {
+  if (!isOnTrial(record)) return [];
+  const old = readWays(record);
+  const { hosts, logins = [], allowedClients = [] } = record.wanted.settings;
+  const isGeneral = ({ scope }: { readonly scope?: Place | undefined }) => scope === undefined;
+  if (![...logins, ...allowedClients].some(isGeneral)) return [];
+  return buildRules(record.name, {
+    ...old,
+    hosts: old.hosts.filter((place) => !hosts.some((one) => isSamePlace(one, place))),
+    logins: [...logins.filter(isGeneral), ...(old.logins ?? []).filter((one) => !isGeneral(one))],
+    allowedClients: [
+      ...allowedClients.filter(isGeneral),
+      ...(old.allowedClients ?? []).filter((one) => !isGeneral(one)),
+    ],
+  });
+}
+
 /** Returns the rules of all hosts and paths. */
 export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   const ways = listWays(records)
@@ -131,7 +149,9 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   const isWaiting = (rule: HostRule) =>
     byName.get(rule.service)?.wanted.amendments?.hosts.some((one) => isSamePlace(one, rule)) === true &&
     ways.some((way) => way.service !== rule.service && isSamePlace(way, rule));
-  const wanted = listWantedRules(records).filter((rule) => !isWaiting(rule));
+  const staying = listWantedRules(records).filter((rule) => !isWaiting(rule));
+  const dropped = records.flatMap(listDroppedRules).filter((rule) => listEnclosing(staying, rule).length === 0);
+  const wanted = [...staying, ...dropped];
   const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
   const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
   const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
