@@ -203,8 +203,10 @@ export class HostCheck implements Check {
       const verdict = verdicts.get(visitor);
       return verdict?.isAdmitted ? verdict.service : "nothing";
     };
-    // A service that has never run has no rule yet, but its lists apply.
-    const failed = [...this.#model.latest.values()].filter(({ name }) => now.services.get(name)?.phase === "failed");
+    // A deploy that has failed or is paused has not got its new paths, but its lists apply there.
+    const isStuck = ({ name }: Service) =>
+      ["failed", "paused"].some((phase) => now.services.get(name)?.phase === phase);
+    const failed = [...this.#model.latest.values()].filter(isStuck);
     const guarded = visit(failed.flatMap(listRules));
     for (const visitor of new Set([...expected.keys(), ...found.keys()])) {
       const reached = describe(found, visitor);
