@@ -123,6 +123,8 @@ export const VolumeRecord = z.object({
   replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true })
     .extend({ operation: text, atMs: number, restoredMs: number.optional() })
     .optional(),
+  /** The earlier values of `replaced` that have given up some of its backups, each with the time of the next one. */
+  earlierReturns: z.array(z.object({ lastBackupMs: number, atMs: number, untilMs: number })).optional(),
   /** Since when a server with some of its backups has been offline, if the cluster has no off-site location. */
   serverOfflineMs: number.optional(),
   /** When an operation last gave it new files, even if it only moved them. */

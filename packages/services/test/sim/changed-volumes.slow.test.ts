@@ -338,3 +338,23 @@ it("returns to no copy whose log was never replayed, once the service has given 
   await shop.deploy(describeShop(1), { forgetData: ["shop_log"] });
   await expect(shop.restore({ volume: "shop_db" }, "undoVolume")).rejects.toThrow("is incomplete without a log");
 });
+
+it("remembers after a further restore which backups an undo has given up", async () => {
+  const { shop, sim, pass, now } = await start({});
+  const readLast = () => sim.volume("shop_db").backups.at(-1)?.id;
+  const wrongMs = now();
+  await sim.skip(DAY_MS);
+  await pass(2);
+  const wanted = readLast();
+  await shop.restore({ volume: "shop_db", atMs: wrongMs });
+  await sim.skip(20 * MINUTE_MS);
+  await pass(1);
+  expect(readLast()).not.toBe(wanted);
+  await shop.restore({ volume: "shop_db" }, "undoVolume");
+  await pass(2);
+  const atMs = now();
+  await sim.skip(20 * MINUTE_MS);
+  await pass(1);
+  await shop.restore({ volume: "shop_db" });
+  expect(await shop.restore({ volume: "shop_db", atMs })).toContain(`restored the backup ${wanted}`);
+});

@@ -5,6 +5,7 @@ import { isData, isWithin } from "../../data/core/volumes.ts";
 import { isFilled, isOptional } from "./assignments.ts";
 import { isDispensable } from "./holds.ts";
 import { chooseTarget, isGone } from "./machines.ts";
+import { listEarlierReturns } from "./moments.ts";
 import { describeReplaced, keepUnsavedMoves } from "./old-copies.ts";
 import { requireWholeGroup } from "./plan.ts";
 import { URGENT } from "./state.ts";
@@ -61,6 +62,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       machineId: targetId,
       machineName: view.nameOf(targetId),
       replaced: kind === "move" ? volume.replaced : replaced,
+      earlierReturns: kind === "move" ? volume.earlierReturns : listEarlierReturns(volume, nowMs),
       arrivedMs: nowMs,
       backups: volume.backups.map((one) => (one.id === savedAs ? { ...one, replacedMs: nowMs } : one)),
       incoming: isFilled(operation, volume) ? incoming : undefined,

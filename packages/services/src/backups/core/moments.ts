@@ -42,6 +42,9 @@ export interface Stretch {
 
 export const isConsistent = ({ inconsistency }: Backup): boolean => inconsistency === undefined;
 
+/** Bounds the record of a volume. */
+const RETURNS_MAX = 50;
+
 /** Clocks may differ by this much without being wrong. */
 const SKEW_MS = 10 * 60_000;
 
@@ -56,16 +59,32 @@ function dropMisdated(backups: readonly Backup[]): Backup[] {
   return inOrder.reverse();
 }
 
-/** An undo or a second restore can return to an earlier history, although another one has newer backups. */
-export function isGivenUp({ replaced }: VolumeRecord, { atMs }: Backup): boolean {
-  return replaced?.lastBackupMs !== undefined && replaced.lastBackupMs < atMs && atMs <= replaced.atMs;
+/**
+ * Reports whether a backup belongs to other data than the volume had at some time. An undo or a second restore can return
+ * to an earlier history, although another one has newer backups.
+ */
+export function isGivenUp(volume: VolumeRecord, { atMs }: Backup, wantedMs = Infinity): boolean {
+  const { replaced, earlierReturns = [] } = volume;
+  const last = earlierReturns.find(({ untilMs }) => wantedMs < untilMs) ?? replaced;
+  if (last?.lastBackupMs === undefined || wantedMs < last.atMs) return false;
+  return last.lastBackupMs < atMs && atMs <= last.atMs;
+}
+
+/** Returns the `earlierReturns` of a volume whose data is being replaced again. */
+export function listEarlierReturns(volume: VolumeRecord, untilMs: number): VolumeRecord["earlierReturns"] {
+  const { replaced, earlierReturns = [], backups } = volume;
+  const returns = [...earlierReturns];
+  if (replaced?.lastBackupMs !== undefined)
+    returns.push({ lastBackupMs: replaced.lastBackupMs, atMs: replaced.atMs, untilMs });
+  const needed = returns.filter((one) => backups.some(({ atMs }) => one.lastBackupMs < atMs && atMs <= one.atMs));
+  return needed.length === 0 ? undefined : needed.slice(-RETURNS_MAX);
 }
 
 /** Returns the backups of a volume that are candidates for some time. For the newest data, their order counts. */
 export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailable?: Availability): Backup[] {
-  const isAfterReturn = wantedMs >= (volume.replaced?.atMs ?? Infinity);
-  const isWanted = (one: Backup) => !(isAfterReturn && isGivenUp(volume, one));
-  const usable = volume.backups.filter((one) => isConsistent(one) && isWanted(one) && isAvailable?.(one) !== false);
+  const usable = volume.backups.filter(
+    (one) => isConsistent(one) && !isGivenUp(volume, one, wantedMs) && isAvailable?.(one) !== false,
+  );
   return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 
