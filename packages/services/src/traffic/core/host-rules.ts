@@ -14,6 +14,7 @@ import {
   resolveAccess,
 } from "@keelson/proxy/core";
 import { type ServiceRecord, specsOf, type Ways } from "@keelson/service-records/schemas";
+import { findCode, hasRun } from "../../core/revisions.ts";
 import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
@@ -45,6 +46,15 @@ const readAdmitted = (record: ServiceRecord) => (hasOldReplicas(record) ? record
 
 /** A restored service has no good spec until it runs again, but it is not new. */
 const isNew = ({ good, isRestored }: ServiceRecord): boolean => good === undefined && isRestored !== true;
+
+/** Reports whether a service has got a host or a path only with code that it has accepted without replicas. */
+function isUntried(record: ServiceRecord, { host }: Way): boolean {
+  const { lastRun, isRestored } = record;
+  // A redirect needs no replica.
+  if (lastRun === undefined || isRestored === true || host === undefined || host.redirect !== undefined) return false;
+  const hasServed = hasRun(record, findCode(record, lastRun.revision));
+  return !hasServed || listEnclosing(lastRun.settings.hosts, host).length === 0;
+}
 
 function listWaysOf(service: string, ways: Ways): Way[] {
   return [
@@ -89,17 +99,18 @@ function listWays(all: readonly ServiceRecord[]): Way[] {
   const records = all.filter((record) => specsOf(record).length > 0);
   const live = records.filter(({ phase }) => phase !== "destroying");
   const leaving = records.filter(({ phase }) => phase === "destroying");
-  const established = live.filter((record) => !isNew(record));
+  const isProven = (record: ServiceRecord, way: Way) => !isNew(record) && !isUntried(record, way);
   const candidates = [
-    ...established.flatMap(listFirstWays),
-    ...established.flatMap(listOwnWays),
+    ...live.flatMap((record) => listFirstWays(record).filter((way) => isProven(record, way))),
+    ...live.flatMap((record) => listOwnWays(record).filter((way) => isProven(record, way))),
     ...live.flatMap((record) => listAwaitedWays(record, live)),
     ...leaving.flatMap(listOwnWays),
   ];
-  // A new service takes no visitors from another one before it has run, so that its failure causes no outage.
+  // New code takes no visitors from another service before it has run, so that its failure causes no outage.
   const served = candidates.map(({ host }) => host).filter((host) => host !== undefined);
   const isFree = ({ host }: Way) => host === undefined || listEnclosing(served, host).length === 0;
-  const ofNew = live.filter(isNew).flatMap(listOwnWays).filter(isFree);
+  const unproven = live.flatMap((record) => listOwnWays(record).filter((way) => !isProven(record, way)));
+  const ofNew = unproven.filter(isFree);
 
   const ways = new Map<string, Way>();
   for (const way of [...candidates, ...ofNew]) ways.getOrInsert(way.subject, way);
