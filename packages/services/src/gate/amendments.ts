@@ -1,5 +1,7 @@
 // Notes in a spec what the gate has changed, so that the command and the status can say so.
+import type { HostRule } from "@keelson/proxy/core";
 import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
+import { admitsNobody } from "../traffic/core/access/access-lists.ts";
 import { formatPlace, isSamePlace } from "../traffic/core/host-settings.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
@@ -76,4 +78,13 @@ export function describeHeldHosts({ name, wanted }: ServiceRecord, all: readonly
       );
   }
   return notes;
+}
+
+/** Names the paths of a service that admit nobody. `rules` are those that the ingress has. */
+export function describeClosedPaths({ name }: ServiceRecord, rules: readonly HostRule[]): string[] {
+  const closed = rules.filter((rule) => rule.service === name && admitsNobody(rule));
+  return closed.map(
+    (rule) =>
+      `nobody can reach ${formatPlace(rule)}, because two lists for it have no visitor in common. To open it, deploy the whole project with --prune`,
+  );
 }

@@ -1,4 +1,5 @@
 import type { StateRecord } from "@keelson/fleet";
+import type { HostRule } from "@keelson/proxy/core";
 import type { Parts } from "@keelson/service-records";
 import { explainUnreadable, type ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
@@ -13,7 +14,7 @@ import { keyWarnings } from "../core/key-warnings.ts";
 import { hostNames, routesOf } from "../core/names.ts";
 import { listNeeded } from "../core/stop-order.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
-import { describeAmendments, describeHeldHosts } from "../gate/amendments.ts";
+import { describeAmendments, describeClosedPaths, describeHeldHosts } from "../gate/amendments.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
 import { describeAtomicDeploy } from "../releases/describe.ts";
 import { CLEAN_EXIT } from "../replicas/core/health/readiness.ts";
@@ -107,7 +108,7 @@ export function createDescriber(
       },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       access: wanted.settings.hosts.length === 0 ? undefined : listAccess(rules, [name]),
-      amendments: describeNotes(record, all),
+      amendments: describeNotes(record, all, rules),
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
       problems,
@@ -175,7 +176,15 @@ function endpointsOf(
   ];
 }
 
-function describeNotes(record: ServiceRecord, all: readonly ServiceRecord[]): string[] | undefined {
-  const notes = [...describeAmendments(record), ...describeHeldHosts(record, all)];
+function describeNotes(
+  record: ServiceRecord,
+  all: readonly ServiceRecord[],
+  rules: readonly HostRule[],
+): string[] | undefined {
+  const notes = [
+    ...describeAmendments(record),
+    ...describeHeldHosts(record, all),
+    ...describeClosedPaths(record, rules),
+  ];
   return notes.length === 0 ? undefined : notes;
 }
