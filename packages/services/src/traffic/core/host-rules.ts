@@ -160,9 +160,8 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   const isWaiting = (rule: HostRule) =>
     byName.get(rule.service)?.wanted.amendments?.hosts.some((one) => isSamePlace(one, rule)) === true &&
     ways.some((way) => way.service !== rule.service && isSamePlace(way, rule));
-  const staying = listWantedRules(records).filter((rule) => !isWaiting(rule));
-  const dropped = records.flatMap(listDroppedRules).filter((rule) => listEnclosing(staying, rule).length === 0);
-  const wanted = [...staying, ...dropped];
+  const wanted = listWantedRules(records).filter((rule) => !isWaiting(rule));
+  const dropped = records.flatMap(listDroppedRules);
   const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
   const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
   const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
@@ -170,7 +169,7 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   for (const [host, own] of Map.groupBy(places, (place) => place.host)) {
     const names = [host, toWildcard(host)];
     const select = (all: readonly HostRule[]) => all.filter((rule) => names.includes(rule.host));
-    const lists = { ways: select(ways), wanted: select(wanted), limits };
+    const lists = { ways: select(ways), wanted: select(wanted), dropped: select(dropped), limits };
     let present = select([...rules.values()]);
     for (const place of own) {
       const rule = spellOut(place, lists);
@@ -200,6 +199,7 @@ export function listPlaces(rules: readonly Place[]): Place[] {
 interface Lists {
   readonly ways: readonly HostRule[];
   readonly wanted: readonly HostRule[];
+  readonly dropped: readonly HostRule[];
   /** By service. */
   readonly limits: ReadonlyMap<string, ReturnType<typeof listLimits>>;
 }
@@ -219,9 +219,10 @@ function spellOut(place: Place, lists: Lists): HostRule | undefined {
 }
 
 /** Limits the present access at a place by the wanted lists. Which list wins if two have nobody in common depends on whom each is for. */
-function applyWanted(access: Access, owner: HostRule, place: Place, { ways, wanted }: Lists): Access {
+function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists): Access {
+  const { ways, wanted } = lists;
   const [successor] = listEnclosing(wanted, place);
-  if (successor === undefined) return access;
+  if (successor === undefined) return applyDropped(access, owner, place, lists);
   const requested = resolveAccess(wanted, place);
   if (successor.service === owner.service) {
     // A new list replaces one of the same service, but not the list of a path below it.
@@ -235,6 +236,14 @@ function applyWanted(access: Access, owner: HostRule, place: Place, { ways, want
   // A service that gives a path up to the one above keeps its own lists there, and goes on inheriting the others.
   const rules = isDeeper(owner, successor) ? [owner, ...wanted] : wanted;
   return intersectAccess(resolveAccess(rules, place), access);
+}
+
+/** The new lists replace those of a host that is dropped. They do not replace those of a path that has fallen to it. */
+function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
+  const own = dropped.filter(({ service }) => service === owner.service);
+  const requested = resolveAccess(own, place);
+  const isOwnList = isSameAccess(access, resolveAccess(ways, place));
+  return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
 }
 
 /** Reports whether other rules already lead the same visitors to the same service. */

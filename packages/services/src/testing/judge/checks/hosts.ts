@@ -27,6 +27,14 @@ function listStaying({ command, before }: Typed): string[] {
   return command.file.flatMap(({ keys }) => keys.host ?? []).filter((place) => urls.includes(`http://${place}`));
 }
 
+function withPresentHosts(service: Service, { table }: Observation): Service {
+  const own = table?.ingress?.hosts.filter((rule) => unqualify(rule.service) === service.name) ?? [];
+  const host = own.map((rule) => rule.host + rule.prefix);
+  return { ...service, keys: { ...service.keys, host, admin: undefined } };
+}
+
+const hasList = ({ logins, allowedClients }: HostRule): boolean => (logins ?? allowedClients) !== undefined;
+
 export class HostCheck implements Check {
   readonly #model: Model;
   /** The visitors whom a deploy has asked to admit, as long as that deploy may still take effect. */
@@ -52,6 +60,9 @@ export class HostCheck implements Check {
     const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
     this.#invite(combineRules(command.file, before));
     this.#invite(combineRules(command.file, before, doomed));
+    // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
+    const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
+    this.#invite(combineRules(onPresentHosts, before).filter(hasList));
     // The lists that a path has kept follow those of the path above it, if a file of its service had none.
     const isInheriting = (name: string) =>
       this.#model.listFiles(name).some(({ keys }) => keys.users === undefined || keys.from === undefined);
