@@ -63,6 +63,10 @@ export class HostCheck implements Check {
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
     const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
     this.#invite(combineRules(onPresentHosts, before).filter(hasList));
+    // Those lists go with their service, and a path that is left behind then admits whom it did before.
+    const asked = visit(command.file.flatMap(listRules));
+    for (const [visitor, { isAdmitted }] of visit(before.table?.ingress?.hosts))
+      if (isAdmitted && !asked.has(visitor)) this.#invited.add(visitor);
     // The lists that a path has kept follow those of the path above it, if a file of its service had none.
     const isInheriting = (name: string) =>
       this.#model.listFiles(name).some(({ keys }) => keys.users === undefined || keys.from === undefined);
