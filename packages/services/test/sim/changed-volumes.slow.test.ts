@@ -358,3 +358,15 @@ it("remembers after a further restore which backups an undo has given up", async
   await shop.restore({ volume: "shop_db" });
   expect(await shop.restore({ volume: "shop_db", atMs })).toContain(`restored the backup ${wanted}`);
 });
+
+it("recovers no import that an undo has given up, although the log was not replaced", async () => {
+  const { shop, sim, operator, pass, now } = await start();
+  const importedMs = now();
+  await operator.call("importVolume", { volume: "shop_db" });
+  await shop.settle();
+  await pass(4);
+  sim.disks.onTask = ({ task }) => (task.type === "backup" ? 10 * MINUTE_MS : 100);
+  await operator.call("undoVolume", { volume: "shop_db" });
+  await sim.fleet.run(MINUTE_MS);
+  expect((await recover(shop)).sim.view.get("restore", "shop")?.atMs).toBeLessThanOrEqual(importedMs);
+});

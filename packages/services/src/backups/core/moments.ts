@@ -88,6 +88,14 @@ export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailab
   return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 
+/** Reports whether a backup of a log only continues data that was given up. An import and its undo leave the log alone. */
+export function continuesGivenUp(data: readonly VolumeRecord[], { stamp }: Backup, wantedMs: number): boolean {
+  return data.some((volume) => {
+    const bases = volume.backups.filter((base) => base.stamp?.lineage === stamp?.lineage);
+    return bases.length > 0 && bases.every((base) => isGivenUp(volume, base, wantedMs));
+  });
+}
+
 const findDoneMs = ({ atMs, doneMs = atMs }: Backup): number => doneMs;
 
 /**
@@ -156,7 +164,9 @@ export const measureReach = ({ atMs, reachMs = atMs }: Moment): number => reachM
 export function chooseMoment(set: LoggedSet, query: MomentQuery): Moment | undefined {
   const { id, atMs, doneMs = atMs, isAvailable } = query;
   const shipments =
-    id === undefined ? listCandidates(set.log, doneMs, isAvailable) : set.log.backups.filter((one) => one.id === id);
+    id === undefined
+      ? listCandidates(set.log, doneMs, isAvailable).filter((one) => !continuesGivenUp(set.data, one, doneMs))
+      : set.log.backups.filter((one) => one.id === id);
   return [chooseWithoutReplay(set, query), ...shipments.map((one) => chooseWithReplay(set, one, query))]
     .filter((moment) => moment !== undefined)
     .reduce<Moment | undefined>(

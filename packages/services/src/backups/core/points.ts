@@ -9,6 +9,7 @@ import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.t
 import {
   type Availability,
   chooseMoment,
+  continuesGivenUp,
   findLastBackup,
   isConsistent,
   listCandidates,
@@ -211,7 +212,11 @@ export function findPoint(
   isAvailable?: Availability,
 ): RestorePoint | undefined {
   const measureLimit = ({ atMs: ownMs, log }: Backup) => (log?.isOpen ? Number.MAX_SAFE_INTEGER : ownMs);
-  const anchors = listAnchors(view, project, (volume) => listCandidates(volume, atMs, isAvailable));
+  const listUsable = (volume: VolumeRecord) =>
+    listCandidates(volume, atMs, isAvailable).filter(
+      (one) => !continuesGivenUp(readShippedSet(view, volume, one).data, one, atMs),
+    );
+  const anchors = listAnchors(view, project, listUsable);
   anchors.sort((a, b) => measureLimit(b.anchor) - measureLimit(a.anchor));
   let best: RestorePoint | undefined;
   for (const { volume, anchor } of anchors) {
