@@ -31,9 +31,11 @@ export const listBases = ({ backups }: VolumeRecord, lineage: string | undefined
 export function planShipment({ view, nowMs }: Situation, log: VolumeRecord): Plan["log"] {
   const data = findLoggedSet(view, log)?.data ?? [];
   const lineage = readLineage(view, log);
-  const previous = listBases(log, lineage).at(-1)?.log;
+  const { log: previous, atMs: shippedMs = Infinity } = listBases(log, lineage).at(-1) ?? {};
   const isAvailable = findAvailability(view);
-  const isOldEnough = (base: Backup) => base.atMs <= nowMs - OVERLAP_MS && isAvailable(base);
+  // After a long pause, the files since the last backup of the log are in none yet.
+  const limitMs = Math.min(nowMs - OVERLAP_MS, shippedMs);
+  const isOldEnough = (base: Backup) => base.atMs <= limitMs && isAvailable(base);
   const neededMs = data.map((volume) => listBases(volume, lineage).findLast(isOldEnough)?.atMs ?? 0);
   const { stamp, log: last } = log.backups.at(-1) ?? {};
   const hasSameCode = last !== undefined && stamp?.lineage === lineage && stamp.code === readCode(view, log);
