@@ -75,7 +75,7 @@ async function translate(directory: string): Promise<HostRule[] | undefined> {
       isResolving: false,
     });
     return definitions.flatMap(({ name, settings }) =>
-      buildRules(name, { ...settings, replicas: 1, withoutLogin: settings.withoutLogin ?? [] }),
+      buildRules(name, { ...settings, withoutLogin: settings.withoutLogin ?? [] }),
     );
   } catch (error) {
     if (error instanceof CoreError && /^\S+:\d+: /.test(error.message)) return undefined;
