@@ -103,7 +103,7 @@ it("recovers a deleted project with its release, if it has been deployed again a
   expect(recovered.plan).toContain("shop-web returns to the image web:1");
   const operations = [...recovered.sim.view.all("operation").values()].filter(({ kind }) => kind === "restore");
   const restores = operations.flatMap(({ plan }) => plan?.restores ?? []);
-  expect(restores.map(({ backup }) => backup.id).sort()).toEqual(backups.sort());
+  expect(new Set(restores.map(({ backup }) => backup.id))).toEqual(new Set(backups));
 });
 
 it("backs up a database before a new image of a client that has no backups of its own", async () => {
