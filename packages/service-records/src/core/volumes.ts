@@ -69,6 +69,8 @@ const CopyFacts = z.object({
   savedMs: number.optional(),
   /** The time of the last backup of its history. Any backups between this time and its return belong to other data. */
   lastBackupMs: number.optional(),
+  /** The time in its own past to which it was restored, if it has had no backup since. */
+  restoredMs: number.optional(),
   /** Set if it was restored with a log that no service has replayed yet. */
   isUnreplayed: flag,
   /** The saved release that has run on it. */
@@ -120,8 +122,8 @@ export const VolumeRecord = z.object({
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
   /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
-  replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true })
-    .extend({ operation: text, atMs: number, restoredMs: number.optional() })
+  replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true, restoredMs: true })
+    .extend({ operation: text, atMs: number })
     .optional(),
   /** The earlier values of `replaced` that have given up some of its backups, each with the time of the next one. */
   earlierReturns: z.array(z.object({ lastBackupMs: number, atMs: number, untilMs: number })).optional(),

@@ -361,3 +361,15 @@ describe("a recovery takes the newest data", () => {
     expect(recovered.sim.view.get("secret", "key")?.content).toBe(content);
   });
 });
+
+it("recovers a stopped database to the time of its restore, and not to the end of its log", async () => {
+  const { shop, operator, pass, now } = await start();
+  const atMs = now();
+  await pass(5);
+  await operator.call("stopProject", {}, "shop");
+  await shop.settle();
+  await shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+  await pass(3);
+  const { sim } = await recover(shop);
+  expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});

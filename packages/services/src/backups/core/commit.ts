@@ -55,7 +55,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       leaves: isLeaving ? undefined : leaves,
     };
     const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(operation, volume) ?? nowMs;
-    const restoredMs = findRestoredMs(operation, volume);
+    const restoredMs = returning?.restoredMs ?? findRestoredMs(operation, volume);
     const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs };
     const oldCopies = kind === "move" ? volume.oldCopies : keepUnsavedMoves(volume);
     return {

@@ -127,6 +127,32 @@ export function findLastBackup(
   return listCandidates(volume, doneMs, isAvailable).findLast((one) => one.atMs <= atMs && fits(one));
 }
 
+/**
+ * Returns the time to which a volume was restored, if it has had no backup between that restore and `atMs`. What it had
+ * at that time is then the newest copy of its data.
+ */
+export function findUnsavedRestoreMs(
+  volume: VolumeRecord | undefined,
+  atMs: number,
+  isAvailable?: Availability,
+): number | undefined {
+  const replaced = volume?.replaced;
+  if (volume === undefined || replaced === undefined || atMs < replaced.atMs) return undefined;
+  const last = findLastBackup(volume, { atMs, isAvailable });
+  return last !== undefined && last.atMs >= replaced.atMs ? undefined : replaced.restoredMs;
+}
+
+/**
+ * Returns how far a log may be replayed to get the data of some time. After a restore, the rest of that log has the changes
+ * that the user has given up, and a stopped database can go without a newer backup for days.
+ */
+export function limitReplay({ data: [volume] }: LoggedSet, atMs: number, isAvailable?: Availability): number {
+  const restoredMs = findUnsavedRestoreMs(volume, atMs, isAvailable);
+  if (restoredMs === undefined) return atMs;
+  // A base that was restored without its log counts from its end.
+  return volume?.backups.find((base) => base.atMs === restoredMs)?.doneMs ?? restoredMs;
+}
+
 /** The log starts empty, because the service would otherwise find in it the changes that it is about to make. */
 function chooseWithoutReplay({ log, data }: LoggedSet, query: MomentQuery): Moment | undefined {
   const isInTime = (one: Backup) => findDoneMs(one) <= (query.doneMs ?? query.atMs);

@@ -34,6 +34,7 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
   const facts = {
     savedMs: last?.atMs ?? replaced?.savedMs,
     lastBackupMs: last?.atMs ?? replaced?.lastBackupMs,
+    restoredMs: last === undefined ? replaced?.restoredMs : undefined,
     isUnreplayed: (!isLogVolume(volume) && isAwaitingReplay(view, volume)) || undefined,
   };
   const parent = findParent(view, operation);

@@ -11,7 +11,9 @@ import {
   chooseMoment,
   continuesGivenUp,
   findLastBackup,
+  findUnsavedRestoreMs,
   isConsistent,
+  limitReplay,
   listCandidates,
   type Moment,
   type MomentQuery,
@@ -133,18 +135,6 @@ function startInLog(view: ServiceView, log: VolumeRecord, anchor: Backup, query:
   return moment && { name: period.release, release, moment };
 }
 
-/**
- * Returns the time to which a part was restored, if it has had no backup between that restore and `atMs`. What it had
- * at that time is then the newest copy of its data.
- */
-function findUnsavedRestoreMs({ data }: Part, atMs: number, isAvailable?: Availability): number | undefined {
-  const [volume] = data;
-  const replaced = volume?.replaced;
-  if (volume === undefined || replaced === undefined || atMs < replaced.atMs) return undefined;
-  const last = findLastBackup(volume, { atMs, isAvailable });
-  return last !== undefined && last.atMs >= replaced.atMs ? undefined : replaced.restoredMs;
-}
-
 function buildPoint(
   view: ServiceView,
   volume: VolumeRecord,
@@ -159,7 +149,7 @@ function buildPoint(
   const unmatched: VolumeRecord[] = [];
   const isOwn = (one: VolumeRecord | undefined) => moment.selections.some((own) => own.volume.id === one?.id);
   for (const part of listParts(view, release).filter(({ log, data }) => ![log, ...data].some(isOwn))) {
-    const restoredMs = findUnsavedRestoreMs(part, moment.atMs, query.isAvailable);
+    const restoredMs = findUnsavedRestoreMs(part.data[0], moment.atMs, query.isAvailable);
     const ofPart = { atMs: restoredMs ?? reachMs, doneMs: query.atMs, isAvailable: query.isAvailable };
     const matched = chooseMatching(view, part, release, ofPart);
     selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
@@ -221,7 +211,9 @@ export function findPoint(
   let best: RestorePoint | undefined;
   for (const { volume, anchor } of anchors) {
     if (best !== undefined && measureLimit(anchor) < best.reachMs) break;
-    const point = buildPoint(view, volume, anchor, { project, atMs, isAvailable });
+    const set = findRestoredSet(view, volume);
+    const untilMs = set === undefined ? atMs : limitReplay(set, atMs, isAvailable);
+    const point = buildPoint(view, volume, anchor, { project, atMs: untilMs, isAvailable });
     if (point === undefined || !isUsable(view, volume, point)) continue;
     if (best === undefined || compareReach(point, best) > 0) best = point;
   }

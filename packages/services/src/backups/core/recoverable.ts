@@ -5,7 +5,7 @@ import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import { findProject } from "./code.ts";
 import { findRestoredSet } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
-import { type Availability, chooseMoment, findLastBackup, isGivenUp, type Selection } from "./moments.ts";
+import { type Availability, chooseMoment, findLastBackup, isGivenUp, limitReplay, type Selection } from "./moments.ts";
 import { findPoint } from "./points.ts";
 
 /**
@@ -25,7 +25,8 @@ export function findAvailability(view: ServiceView): Availability {
 /** Returns the backups that bring back the newest data of a volume by itself. */
 export function selectNewest(view: ServiceView, volume: VolumeRecord, isAvailable: Availability): readonly Selection[] {
   const set = findRestoredSet(view, volume);
-  if (set !== undefined) return chooseMoment(set, { atMs: Infinity, isAvailable })?.selections ?? [];
+  if (set !== undefined)
+    return chooseMoment(set, { atMs: limitReplay(set, Infinity, isAvailable), isAvailable })?.selections ?? [];
   const backup = findLastBackup(volume, { atMs: Infinity, isAvailable });
   return backup === undefined ? [] : [{ volume, backup }];
 }

@@ -7,7 +7,7 @@ import { type MachineId, quoteShellWord } from "@keelson/types";
 import { findProject } from "./code.ts";
 import { findRestoredSet, isLogGivenUp, type LoggedSet, readShippedSet } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
-import { chooseMoment, findLastBackup, isConsistent, type MomentQuery, toChoice } from "./moments.ts";
+import { chooseMoment, findLastBackup, isConsistent, limitReplay, type MomentQuery, toChoice } from "./moments.ts";
 import { formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
 // oxlint-disable-next-line no-restricted-globals -- it reads no clock
@@ -82,7 +82,10 @@ function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], que
     const missing = present.data.find((one) => !isIncluded(one) && !isChosen(one));
     if (set === undefined && missing !== undefined)
       throw new ServiceError(`${formatName(log)} can only be restored together with ${formatName(missing)}`);
-    const moment = set && request.from === undefined ? chooseReplayable(view, set, { atMs, id }, query) : undefined;
+    // On another machine, a restore without a time continues with the data that the service had.
+    const isContinuing = request.machineId !== undefined && id === undefined && atMs === Infinity;
+    const wanted = { atMs: set && isContinuing ? limitReplay(set, atMs) : atMs, id };
+    const moment = set && request.from === undefined ? chooseReplayable(view, set, wanted, query) : undefined;
     // Without one, the data comes from another volume, and no log continues it.
     return moment?.selections.map((selection) => toChoice(selection)) ?? { volume: log.id };
   });
