@@ -35,7 +35,8 @@ export function planGuards(rules: readonly HostRule[]): Guards {
     allowedClients: numberNetworks(place.allowedClients),
   });
   const sites = new Map<string, GuardedPlace[]>();
-  for (const [host, places] of listSites(rules.some(isRestricted) ? rules : []))
+  const hasList = rules.some((rule) => isRestricted(rule) || rule.shadowed !== undefined);
+  for (const [host, places] of listSites(hasList ? rules : []))
     if (places.some(isRestricted)) sites.set(host, places.map(numberLists));
     else openHosts.push(host);
   return { logins, networks, sites, openHosts };

@@ -32,3 +32,16 @@ it("numbers equal lists once, and lists open hosts only if another host has a li
   expect(planGuards([...WILDCARD, open, closed])).toMatchObject({ networks: [home, office], openHosts: [open.host] });
   expect(planGuards([open]).openHosts).toEqual([]);
 });
+
+it("puts the shadowed lists of a path behind the place that gets its requests", () => {
+  const shadowed = { service: "web", allowedClients: ["10.0.0.0/8"] };
+  const rules = [
+    { host: "a", prefix: "", service: "web" },
+    { host: "a", prefix: "/admin", service: "admin", shadowed },
+  ];
+  expect(listSites(rules).get("a")).toMatchObject([
+    { prefix: "/admin", service: "admin", allowedClients: undefined },
+    { prefix: "/admin", ...shadowed },
+    { prefix: "", service: "web", allowedClients: undefined },
+  ]);
+});

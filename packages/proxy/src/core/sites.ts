@@ -23,10 +23,12 @@ export function listSites(rules: readonly HostRule[]): Map<string, SitePlace[]> 
     const all = [...own, ...wildcard];
     return [...new Map(all.map((rule) => [rule.prefix, rule])).values()]
       .sort((a, b) => b.prefix.length - a.prefix.length)
-      .map((rule) => {
+      .flatMap((rule) => {
         const { prefix } = rule;
         const { service, stripPrefixes = [] } = own.find((one) => `${prefix}/`.startsWith(`${one.prefix}/`)) ?? rule;
-        return { prefix, service, stripPrefixes, ...resolveAccess(all, { host, prefix }) };
+        const place = { prefix, service, stripPrefixes, ...resolveAccess(all, { host, prefix }) };
+        // No request is routed to the second place with a prefix, but a request can resemble it.
+        return rule.shadowed === undefined ? [place] : [place, { prefix, stripPrefixes: [], ...rule.shadowed }];
       });
   };
   return new Map(byHost.entries().map(([host, own]) => [host, listPlaces(host, own)]));

@@ -147,6 +147,8 @@ export interface HostRule {
   readonly redirect?: { readonly to: string; readonly status: number };
   /** The longest one that begins the path is removed from it. */
   readonly stripPrefixes?: readonly string[];
+  /** The lists of a service above that has the same path in its code. They guard the other spellings that reach it. */
+  readonly shadowed?: Pick<HostRule, "service" | "logins" | "allowedClients">;
 }
 
 /** The page that a service's visitors get in place of the service. */

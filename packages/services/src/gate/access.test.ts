@@ -342,3 +342,19 @@ it("keeps an inherited password with its own service, if the path of the destroy
   destroy(cluster, "admin").run(define("web", "a", 2));
   expect(listUsers(cluster, "a/admin/api")).toBe("ann");
 });
+
+it("keeps the password of a similar path when a destroyed service leaves its own to the one above", () => {
+  const cluster = new TestCluster().run(define("web", "a a/api:ann")).run(define("keys", "a/api-keys:10.0.0.0/8"));
+  expect(listUsers(destroy(cluster, "keys"), "a/api-keys")).toBe("ann");
+});
+
+it("gives a later path the password of the earlier one that it resembles", () => {
+  expect(format(restore(parse("a a/api:ann"), parse("a a/api:ann a/api-keys")).settings)).toContain("a/api-keys:ann");
+});
+
+it("guards the other spellings of a restricted path that earlier code has left to another service", () => {
+  const cluster = new TestCluster().run(define("web", "a", 2)).run(define("admin", "a/admin"));
+  cluster.restore(keepPlace(cluster.view, define("web", "a a/admin:ann")));
+  const rule = listHostRules(cluster.view.listedServices()).find(({ prefix }) => prefix === "/admin");
+  expect(rule).toMatchObject({ service: "admin", shadowed: { service: "web", logins: [{ user: "ann" }] } });
+});

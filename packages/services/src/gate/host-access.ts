@@ -33,8 +33,10 @@ import {
   haveCommonClient,
   intersectAccess,
   intersectNetworks,
+  isSameAccess,
   isWider,
 } from "../traffic/core/access/access-lists.ts";
+import { resolveWithSimilar } from "../traffic/core/access/similar-paths.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { listHostRules, listPlaces } from "../traffic/core/host-rules.ts";
 import {
@@ -260,7 +262,7 @@ function listOpenings(
     const owner = findOwner(rules, place);
     if (owner === undefined) continue;
     const { service } = owner;
-    const access = resolveAccess(rules, place);
+    const access = resolveWithSimilar(rules, place);
     const requested = resolveAccess(before.wanted, place);
     if (followsDeploy(next, before, service, place)) {
       if (exceeds(access, requested)) openings.push({ service, place, limit: requested });
@@ -278,7 +280,8 @@ function listOpenings(
     if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
       throw refuse({ service, place, limit });
     if (!exceeds(access, limit)) continue;
-    const isStrict = isOutdated || isMisplaced(before.inForce, rules, place);
+    const isSimilar = !isSameAccess(access, resolveAccess(rules, place));
+    const isStrict = isOutdated || isSimilar || isMisplaced(before.inForce, rules, place);
     const isRollback = next.proposals.has(service) && next.consent.isForced !== true;
     if (isRollback && isStrict && admitsNobody(admitBoth(access, limit)))
       throw new ServiceError(
@@ -408,7 +411,7 @@ function restrict(
   if (added[0] !== undefined && hosts.length > LIST_MAX) throw refuse(added[0]);
   const rows = hosts.map((place) => {
     const limit = openings.find((one) => isSamePlace(one.place, place))?.limit ?? {};
-    return { place, access: intersectAccess(resolveAccess(rules, place), limit) };
+    return { place, access: intersectAccess(resolveWithSimilar(rules, place), limit) };
   });
   const kept = openings.flatMap(({ place, limit }) =>
     ACCESS_KINDS.filter((kind) => isWider(resolveAccess(rules, place), limit, kind)).map(

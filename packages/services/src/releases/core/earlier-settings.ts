@@ -1,6 +1,7 @@
 // Fits the settings of an earlier release to the hosts and paths that a service has now.
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
+import { resembles } from "../../traffic/core/access/similar-paths.ts";
 import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findOwnPath, findServing, findStripped, isBelow, listServing, revealsPages } from "./own-paths.ts";
 
@@ -129,7 +130,8 @@ function moveList<Entry extends Scoped>(
     // A private host may stay beside a new public one, such as that for staging.
     const staysPrivate = scope.prefix === "" && present.some((one) => one.scope && isSamePlace(one.scope, scope));
     if (staysPrivate && own.length > 0) return own;
-    const all = [...own, ...below, ...listNewWays(then, routed, scope)];
+    const similar = routed.hosts.filter((place) => resembles(place, scope) && !isIn(then.hosts, place));
+    const all = [...own, ...below, ...similar, ...listNewWays(then, routed, scope)];
     return all.filter((place, i) => !isIn(all.slice(0, i), place));
   };
   return earlier.flatMap((entry) => {

@@ -16,6 +16,7 @@ import {
 import { type ServiceRecord, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { findCode, hasRun } from "../../core/revisions.ts";
 import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
 
@@ -126,10 +127,14 @@ export function listListenerRules(records: readonly ServiceRecord[], hosts: read
   return rules.filter(isUsable).sort((a, b) => a.port - b.port);
 }
 
+function listYielded(record: ServiceRecord) {
+  const tables = specsOf(record).map(({ amendments }) => amendments?.yielded);
+  return tables.filter((table) => table !== undefined);
+}
+
 /** Returns the tables of lists that apply to a service besides those of its settings. */
 function listLimits(record: ServiceRecord) {
-  const yielded = specsOf(record).map(({ amendments }) => amendments?.yielded);
-  return [readAdmitted(record), ...yielded].filter((table) => table !== undefined);
+  return [readAdmitted(record), ...listYielded(record)].filter((table) => table !== undefined);
 }
 
 /** Returns the rules of the hosts that a deploy drops, with the lists that it has for all hosts of their service. */
@@ -178,7 +183,24 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
       present = select([...rules.values()]);
     }
   }
-  return [...rules.values()];
+  return addShadowed([...rules.values()], records);
+}
+
+/** Earlier code still has the restricted paths that other services answer now, and a stripped prefix can lead to them. */
+function addShadowed(rules: readonly HostRule[], records: readonly ServiceRecord[]): HostRule[] {
+  const yielding = records.filter((record) => listYielded(record).length > 0);
+  return rules.map((rule) => {
+    const service = yielding.length === 0 ? undefined : listEnclosing(rules, rule)[1]?.service;
+    const above = yielding.find(({ name }) => name === service && name !== rule.service);
+    const limit =
+      above &&
+      listYielded(above)
+        .flat()
+        .find((one) => isSamePlace(one, rule));
+    if (above === undefined || limit === undefined) return rule;
+    const { logins, allowedClients } = intersectAccess(limit, resolveAccess(rules, rule));
+    return { ...rule, shadowed: { service: above.name, logins, allowedClients } };
+  });
 }
 
 const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
@@ -209,7 +231,7 @@ function spellOut(place: Place, lists: Lists): HostRule | undefined {
   const { ways, limits } = lists;
   const [owner] = listEnclosing(ways, place);
   if (owner === undefined) return undefined;
-  let access = resolveAccess(ways, place);
+  let access = resolveWithSimilar(ways, place);
   for (const table of limits.get(owner.service) ?? []) {
     const [limit = {}] = listEnclosing(table, place);
     access = intersectAccess(access, limit);
@@ -242,10 +264,10 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
 function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
   const own = dropped.filter(({ service }) => service === owner.service);
   const requested = resolveAccess(own, place);
-  const isOwnList = isSameAccess(access, resolveAccess(ways, place));
+  const isOwnList = isSameAccess(access, resolveWithSimilar(ways, place));
   return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
 }
 
 /** Reports whether other rules already lead the same visitors to the same service. */
 const isImplied = (rule: HostRule, rules: readonly HostRule[]): boolean =>
-  listEnclosing(rules, rule)[0]?.service === rule.service && isSameAccess(resolveAccess(rules, rule), rule);
+  listEnclosing(rules, rule)[0]?.service === rule.service && isSameAccess(resolveWithSimilar(rules, rule), rule);
