@@ -61,7 +61,9 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
   }
 }
 
-/** A rollback that fails has closed no port for good, since the service returns to what its last deploy has asked for. */
+/**
+ * A rollback that fails has closed no port for good, since the service returns to what its last deploy has asked for.
+ */
 function listPortsOfFailedRollback(before: ServiceRecord | undefined, after: ServiceRecord): readonly number[] {
   const isFailing = before !== undefined && after.isReverted && !before.isReverted;
   return (isFailing ? before.portsBeforeRollback : undefined) ?? [];

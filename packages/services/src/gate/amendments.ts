@@ -36,7 +36,9 @@ export function addYielded(spec: Spec, limits: Amendments["yielded"] = []): Spec
   return added.length === 0 ? spec : { ...spec, amendments: { ...amendments, yielded: [...known, ...added] } };
 }
 
-/** Makes what the gate has kept a spec's own settings. Its moves stay, since an atomic deploy may still take them back. */
+/**
+ * Makes what the gate has kept a spec's own settings. Its moves stay, since an atomic deploy may still take them back.
+ */
 export function adoptAmendments(spec: Spec): Spec {
   const moves = spec.amendments?.moves;
   return { ...spec, amendments: moves && { ...NO_AMENDMENTS, moves } };

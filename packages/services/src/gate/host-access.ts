@@ -245,7 +245,9 @@ function isNewWay(inForce: readonly HostRule[], rule: HostRule): boolean {
   return owner?.service !== rule.service || (owner.redirect !== undefined && rule.redirect === undefined);
 }
 
-/** Compares the wanted rules with the ingress before the change, on some hosts and on those that their wildcards cover. */
+/**
+ * Compares the wanted rules with the ingress before the change, on some hosts and on those that their wildcards cover.
+ */
 function listOpenings(
   next: NextState,
   before: Ingress,
@@ -293,8 +295,8 @@ function listOpenings(
 }
 
 /**
- * Reports whether a deploy has asked a service to serve a place, and that deploy still stands. A user's command must also
- * leave the services alone whose lists are in force there, since the deploy may never lift those.
+ * Reports whether a deploy has asked a service to serve a place, and that deploy still stands. A user's command must
+ * also leave the services alone whose lists are in force there, since the deploy may never lift those.
  */
 function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
   const keepsRelease = (name: string) =>
@@ -319,7 +321,9 @@ function isMisplaced(inForce: readonly HostRule[], rules: readonly HostRule[], p
   return ACCESS_KINDS.some((kind) => isDeeper(findGuard(rules, place, kind), findGuard(inForce, place, kind)));
 }
 
-/** A path may have been renamed. So a list that returns loses the clients who are on none of the service's lists now. */
+/**
+ * A path may have been renamed. So a list that returns loses the clients who are on none of the service's lists now.
+ */
 function keepKnownClients(access: Access, inForce: readonly HostRule[], service: string): Access {
   const present = inForce.filter((rule) => rule.service === service).map((rule) => resolveAccess(inForce, rule));
   const logins = present.flatMap((one) => one.logins ?? []);

@@ -21,7 +21,11 @@ export function keepMaintenancePages(next: NextState, differences: readonly Diff
   if (next.author !== "controller" && next.consent.isForced !== true) checkClosedPaths(next);
 }
 
-/** A page covers a whole service, so the service above a closed path cannot show it for that path alone. @throws ServiceError */
+/**
+ * A page covers a whole service, so the service above a closed path cannot show it for that path alone.
+ *
+ * @throws ServiceError
+ */
 function checkClosedPaths(next: NextState): void {
   const closed = next.view.listedServices().filter(({ maintenance }) => maintenance !== undefined);
   if (closed.length === 0) return;

@@ -49,7 +49,11 @@ export function noteMoves(next: NextState): void {
   }
 }
 
-/** A successor without replicas will never run, so it can only replace a service that has none either. @throws ServiceError */
+/**
+ * A successor without replicas will never run, so it can only replace a service that has none either.
+ *
+ * @throws ServiceError
+ */
 function refuseIdleSuccessor(next: NextState, successor: Proposal, { from, subject }: Move): void {
   const orphan = next.view.listedService(from);
   if (orphan?.good === undefined || !wantsReplicas(orphan)) return;
@@ -131,7 +135,9 @@ function leadsAroundNewList(good: Spec, wanted: Spec, target: number): boolean {
   return after.some((rule) => exceeds(resolveAccess(before, rule), resolveAccess(after, rule)));
 }
 
-/** Only one replica on a machine can publish a port, so the first service must close it before the second one starts. */
+/**
+ * Only one replica on a machine can publish a port, so the first service must close it before the second one starts.
+ */
 function checkPublished(next: NextState, receiver: Proposal): void {
   const { view } = next;
   const listPorts = (name: string, spec: Spec | undefined) =>
@@ -192,7 +198,9 @@ function listAbandoned({ before, after }: Difference): Move[] {
   return undone.filter((move) => isGone || !isAskedFor(after.wanted, move));
 }
 
-/** Reports whether the first service has the subject of a move again. The rule on access then gives a host its lists. */
+/**
+ * Reports whether the first service has the subject of a move again. The rule on access then gives a host its lists.
+ */
 function giveBack(next: NextState, move: Move): boolean {
   const giver = next.find(move.from);
   if (!isLive(giver)) return false;
@@ -259,8 +267,8 @@ function cancelReplacement(next: NextState, name: string): void {
 }
 
 /**
- * Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. An atomic
- * deployment may still fail then, and prunes it at its end.
+ * Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. An
+ * atomic deployment may still fail then, and prunes it at its end.
  */
 export function finishReplacements(next: NextState): void {
   const replacing = next

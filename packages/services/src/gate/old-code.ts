@@ -1,5 +1,5 @@
-// Old code may rely on the ways to it and on the lists that it has, wherever those come from. So the gate stores them when
-// a command begins to replace or destroy that code, and the ingress keeps to them until it is gone.
+// Old code may rely on the ways to it and on the lists that it has, wherever those come from. So the gate stores them
+// when a command begins to replace or destroy that code, and the ingress keeps to them until it is gone.
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { LIST_MAX, type ServiceRecord, type Ways } from "@keelson/service-records/schemas";
 import { admitBoth, exceeds } from "../traffic/core/access/access-lists.ts";
@@ -22,7 +22,10 @@ export function protectOldCode(next: NextState): void {
   }
 }
 
-/** Reports whether a change begins to replace or destroy code. A deploy can also take over the replicas of a service that is being destroyed. */
+/**
+ * Reports whether a change begins to replace or destroy code. A deploy can also take over the replicas of a service
+ * that is being destroyed.
+ */
 function isBeginning(next: NextState, { name, before, after }: Difference): boolean {
   if (before === undefined || after === undefined || !hasOldReplicas(after)) return false;
   return next.proposals.has(name) || (isLive(before) && !isLive(after));
@@ -44,8 +47,8 @@ function selectWays({ hosts, redirects, stripPrefixes, logins, withoutLogin, all
 }
 
 /**
- * In a rollback, the code that returns gets its own redirects from the start. A port or a stripped prefix leads to pages
- * that one of the two versions may not want to show, so it needs both.
+ * In a rollback, the code that returns gets its own redirects from the start. A port or a stripped prefix leads to
+ * pages that one of the two versions may not want to show, so it needs both.
  */
 function narrowWays(earlier: Ways, present: Ways): Ways {
   const rules = buildRules("", present);

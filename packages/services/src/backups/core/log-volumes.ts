@@ -39,7 +39,9 @@ export function findLoggedSet(view: ServiceView, volume: VolumeRecord): LoggedSe
   return undefined;
 }
 
-/** Returns the set that a backup of a log volume continues, without the volumes that were deleted with their backups. */
+/**
+ * Returns the set that a backup of a log volume continues, without the volumes that were deleted with their backups.
+ */
 export function readShippedSet(view: ServiceView, log: VolumeRecord, shipped: Backup): LoggedSet {
   const listed = readVolumes(view, shipped.log?.volumes ?? []);
   return { log, data: listed.filter(({ isRemoved, backups }) => !isRemoved || backups.length > 0) };

@@ -60,8 +60,8 @@ function dropMisdated(backups: readonly Backup[]): Backup[] {
 }
 
 /**
- * Reports whether a backup belongs to other data than the volume had at some time. An undo or a second restore can return
- * to an earlier history, although another one has newer backups.
+ * Reports whether a backup belongs to other data than the volume had at some time. An undo or a second restore can
+ * return to an earlier history, although another one has newer backups.
  */
 export function isGivenUp(volume: VolumeRecord, { atMs }: Backup, wantedMs = Infinity): boolean {
   const { replaced, earlierReturns = [] } = volume;
@@ -88,7 +88,9 @@ export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailab
   return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 
-/** Reports whether a backup of a log only continues data that was given up. An import and its undo leave the log alone. */
+/**
+ * Reports whether a backup of a log only continues data that was given up. An import and its undo leave the log alone.
+ */
 export function continuesGivenUp(data: readonly VolumeRecord[], { stamp }: Backup, wantedMs: number): boolean {
   return data.some((volume) => {
     const bases = volume.backups.filter((base) => base.stamp?.lineage === stamp?.lineage);
@@ -143,8 +145,8 @@ export function findUnsavedRestoreMs(
 }
 
 /**
- * Returns how far a log may be replayed to get the data of some time. After a restore, the rest of that log has the changes
- * that the user has given up, and a stopped database can go without a newer backup for days.
+ * Returns how far a log may be replayed to get the data of some time. After a restore, the rest of that log has the
+ * changes that the user has given up, and a stopped database can go without a newer backup for days.
  */
 export function limitReplay({ data: [volume] }: LoggedSet, atMs: number, isAvailable?: Availability): number {
   const restoredMs = findUnsavedRestoreMs(volume, atMs, isAvailable);

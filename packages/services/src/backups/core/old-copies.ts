@@ -45,8 +45,8 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
 }
 
 /**
- * Returns the old copies of a volume whose data is being replaced. If that data has had no backup since a move, the copy
- * that the move has left is no longer a mere duplicate.
+ * Returns the old copies of a volume whose data is being replaced. If that data has had no backup since a move, the
+ * copy that the move has left is no longer a mere duplicate.
  */
 export function keepUnsavedMoves({ oldCopies, backups }: VolumeRecord): OldCopy[] {
   const isSaved = (copy: OldCopy) => backups.some((backup) => isConsistent(backup) && backup.atMs > copy.atMs);
@@ -59,7 +59,10 @@ export function hasUnsavedChanges(volume: VolumeRecord, copy: OldCopy): boolean 
   return !isSuperseded(volume, copy) && !isLogVolume(volume) && changedMs > savedMs;
 }
 
-/** The copy that a move leaves has nothing of its own, unless version 0.6.0 has replaced the moved data before its backup. */
+/**
+ * The copy that a move leaves has nothing of its own, unless version 0.6.0 has replaced the moved data before its
+ * backup.
+ */
 function isSuperseded({ replaced, backups }: VolumeRecord, { isMoved, atMs }: OldCopy): boolean {
   if (isMoved !== true) return false;
   if (replaced === undefined || replaced.atMs < atMs) return true;

@@ -166,7 +166,11 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
 }
 
-/** A copy that was restored but never started is only a base backup. Its service must replay the log's copy. @throws ServiceError */
+/**
+ * A copy that was restored but never started is only a base backup. Its service must replay the log's copy.
+ *
+ * @throws ServiceError
+ */
 function requireLogOfCopy(view: ServiceView, volume: VolumeRecord, copy: OldCopy | undefined): void {
   if (copy?.isUnreplayed !== true) return;
   const set = findRestoredSet(view, volume);

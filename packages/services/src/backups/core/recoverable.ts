@@ -63,8 +63,8 @@ export function selectForRecovery(view: ServiceView, volume: VolumeRecord): read
 }
 
 /**
- * Reports whether a volume has returned to an earlier history, and the state off-site does not know that yet. A recovery
- * would then bring back the data that was given up.
+ * Reports whether a volume has returned to an earlier history, and the state off-site does not know that yet. A
+ * recovery would then bring back the data that was given up.
  */
 export function isReturnUnsaved(view: ServiceView, volume: VolumeRecord): boolean {
   const savedMs = view.single("backup")?.state.offSite.succeededMs ?? -Infinity;

@@ -1,5 +1,5 @@
-// Some volumes exist only as backups. A recovery to an earlier time leaves out those that are younger than that time, and
-// a rollback can return to one that has been deleted.
+// Some volumes exist only as backups. A recovery to an earlier time leaves out those that are younger than that time,
+// and a rollback can return to one that has been deleted.
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit, type VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";

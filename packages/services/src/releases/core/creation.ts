@@ -42,7 +42,10 @@ export function createIfMissing(next: NextState, proposal: Proposal, range = nex
   });
 }
 
-/** Like `createIfMissing`, for a rollback or a restore. Those start nothing that the user has stopped, except in place of a running service. */
+/**
+ * Like `createIfMissing`, for a rollback or a restore. Those start nothing that the user has stopped, except in place
+ * of a running service.
+ */
 export function bringBack(next: NextState, proposal: Proposal): void {
   const members = listMembers(next.view, proposal.runtime.project);
   if (members.some(({ name }) => name === proposal.name)) return;

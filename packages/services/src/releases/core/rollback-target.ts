@@ -232,7 +232,9 @@ export class RollbackTargets {
     return !(isSameFile || isSameCode) || !hasSameSettings;
   }
 
-  /** Returns the settings of a service without what the gate has added since their release, which is no deploy either. */
+  /**
+   * Returns the settings of a service without what the gate has added since their release, which is no deploy either.
+   */
   #findAskedSettings({ name, wanted }: ServiceRecord): Settings {
     const release = wanted.amendments && this.#releases.find(({ number }) => number === wanted.release);
     return readOwn(release?.services ?? {}, name)?.settings ?? wanted.settings;

@@ -88,7 +88,11 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   return { ...planRestore(view, proposals, { ...options, project }), left };
 }
 
-/** Returns warnings about the restrictions and the hosts of the release. @throws ServiceError if it could not be deployed now */
+/**
+ * Returns warnings about the restrictions and the hosts of the release.
+ *
+ * @throws ServiceError if it could not be deployed now
+ */
 export function checkRelease(
   situation: Situation,
   restore: ProjectRestore,

@@ -186,7 +186,9 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   return addShadowed([...rules.values()], records);
 }
 
-/** Earlier code still has the restricted paths that other services answer now, and a stripped prefix can lead to them. */
+/**
+ * Earlier code still has the restricted paths that other services answer now, and a stripped prefix can lead to them.
+ */
 function addShadowed(rules: readonly HostRule[], records: readonly ServiceRecord[]): HostRule[] {
   const yielding = records.filter((record) => listYielded(record).length > 0);
   return rules.map((rule) => {
@@ -205,7 +207,9 @@ function addShadowed(rules: readonly HostRule[], records: readonly ServiceRecord
 
 const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
 
-/** Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard. */
+/**
+ * Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard.
+ */
 export function listPlaces(rules: readonly Place[]): Place[] {
   const byHost = Map.groupBy(rules, ({ host }) => host);
   const places = [...byHost].flatMap(([host, own]) => {
@@ -240,7 +244,10 @@ function spellOut(place: Place, lists: Lists): HostRule | undefined {
   return { ...owner, ...place, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
 }
 
-/** Limits the present access at a place by the wanted lists. Which list wins if two have nobody in common depends on whom each is for. */
+/**
+ * Limits the present access at a place by the wanted lists. Which list wins if two have nobody in common depends on
+ * whom each is for.
+ */
 function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists): Access {
   const { ways, wanted } = lists;
   const [successor] = listEnclosing(wanted, place);

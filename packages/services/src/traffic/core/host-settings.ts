@@ -34,7 +34,10 @@ function selectFor<Entry extends { scope?: Place }>(host: Place, entries: readon
   return found.length === 0 ? undefined : found;
 }
 
-/** Returns a service's access list for one of its hosts. A list for that host, or for one that encloses it, replaces the list for all hosts. */
+/**
+ * Returns a service's access list for one of its hosts. A list for that host, or for one that encloses it, replaces the
+ * list for all hosts.
+ */
 function selectList<Entry extends { scope?: Place }>(host: Place, entries: readonly Entry[] = []): Entry[] | undefined {
   const general = entries.filter(({ scope }) => scope === undefined);
   const encloses = (scope: Place) => scope.host === host.host && `${host.prefix}/`.startsWith(`${scope.prefix}/`);
@@ -67,7 +70,10 @@ function buildRule(service: string, host: Place, settings: Ways): HostRule {
 export const buildRules = (service: string, settings: Ways): HostRule[] =>
   settings.hosts.map((host) => buildRule(service, host, settings));
 
-/** Returns the feature that a machine needs in order to enforce the restrictions of a service, if there are any. `rules` are those of all services. */
+/**
+ * Returns the feature that a machine needs in order to enforce the restrictions of a service, if there are any. `rules`
+ * are those of all services.
+ */
 export function findAccessFeature({ settings, release }: Spec, rules: readonly HostRule[]): Feature | undefined {
   // Version 0.5.0 admits whatever any list of the host admits, and inherits nothing.
   const isMisread = (host: Place) => {

@@ -1,4 +1,5 @@
-// A move is a host, a path, a port or an alias that a deploy takes from one service for another. gate/moves.ts notes it.
+// A move is a host, a path, a port or an alias that a deploy takes from one service for another. gate/moves.ts notes
+// it.
 import { LIST_MAX, type Move, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { routesOf } from "../../core/names.ts";
 

@@ -1,5 +1,5 @@
-// Within one service, the proxy also applies the lists of /api to /api-keys, until that path gets a rule of its own. So a
-// rule that the user has not written must have those lists itself.
+// Within one service, the proxy also applies the lists of /api to /api-keys, until that path gets a rule of its own. So
+// a rule that the user has not written must have those lists itself.
 import { type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { Place } from "../host-settings.ts";
 import { admitBoth } from "./access-lists.ts";
