@@ -21,6 +21,7 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
     throw new ServiceError(`${name} is global, so it always has one replica on each machine and cannot be scaled`);
   const edit = beginEdit(view, [stored], "scale", at);
   const change = updateService(edit, { ...stored, settings: { ...settings, replicas } });
+  if (replicas === 0) allowRevert(edit.next, name);
   scaleFallbacks(edit.next, name, replicas);
   keepFailureWhileStopped(edit.next, name);
   return planAdjustment(edit.next, [change]);
@@ -58,6 +59,15 @@ function beginEdit(view: ServiceView, stored: readonly Proposal[], origin: Edit[
   const oneOff = stored.map(({ name }) => next.get(name)).find(({ isOneOff }) => isOneOff);
   if (oneOff !== undefined) throw refuseOneOff(oneOff);
   return { next, origin, nowMs: at.nowMs, findZone: at.findZone };
+}
+
+/**
+ * As after a stop, the old replicas that `--no-revert` had left running are gone, so another failure would leave none.
+ */
+function allowRevert(next: NextState, name: string): void {
+  const present = next.view.listedService(name);
+  const hasFailedItself = present?.phase === "paused" && present.failure?.unit !== undefined;
+  if (hasFailedItself && !present.wanted.hasVolumes) next.update(name, { mayRevert: true });
 }
 
 function scaleFallbacks(next: NextState, name: string, replicas: number): void {
