@@ -138,6 +138,10 @@ export const HistoryEntry = z.object({
   contents: z.array(contentId),
   /** Undefined while it is being deployed, after it was superseded, and while it has no replicas to try it. */
   outcome: z.enum(["deployed", "failed"]).optional(),
+  /** The lists that the gate had added to a release of it when a deploy replaced it. They return with that release. */
+  keptLists: Ways.pick({ hosts: true, logins: true, withoutLogin: true, allowedClients: true })
+    .extend({ release: z.int() })
+    .optional(),
 });
 export type HistoryEntry = z.infer<typeof HistoryEntry>;
 

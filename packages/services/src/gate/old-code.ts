@@ -16,7 +16,11 @@ export function protectOldCode(next: NextState): void {
     if (after === undefined) continue;
     const isGoingOn = before !== undefined && hasOldReplicas(before) && hasOldReplicas(after);
     if (before !== undefined && isBeginning(next, difference))
-      next.update(name, { admitted: listAdmitted(rules, name), ways: chooseWays(before, after) });
+      next.update(name, {
+        admitted: listAdmitted(rules, name),
+        ways: chooseWays(before, after),
+        history: noteKeptLists(before, after),
+      });
     else if ((after.admitted ?? after.ways) !== undefined && !isGoingOn)
       next.update(name, { admitted: undefined, ways: undefined });
   }
@@ -29,6 +33,14 @@ export function protectOldCode(next: NextState): void {
 function isBeginning(next: NextState, { name, before, after }: Difference): boolean {
   if (before === undefined || after === undefined || !hasOldReplicas(after)) return false;
   return next.proposals.has(name) || (isLive(before) && !isLive(after));
+}
+
+/** The lists that a revert or a destroy has kept are in no release. So the history stores them for a rollback. */
+function noteKeptLists({ good }: ServiceRecord, { history, wanted }: ServiceRecord): ServiceRecord["history"] {
+  if (good?.release === undefined || good.release === wanted.release || !good.amendments?.kept.length) return history;
+  const { hosts, logins, withoutLogin, allowedClients } = good.settings;
+  const keptLists = { release: good.release, hosts, logins, withoutLogin, allowedClients };
+  return history.map((entry) => (entry.revision === good.revision ? { ...entry, keptLists } : entry));
 }
 
 /** Returns the ways that a service keeps during a rollout, or undefined if they are those of its good spec. */

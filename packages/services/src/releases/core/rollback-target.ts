@@ -240,6 +240,21 @@ export class RollbackTargets {
     return readOwn(release?.services ?? {}, name)?.settings ?? wanted.settings;
   }
 
+  /** Returns the settings of a state, with the lists that it had when a deploy replaced it. */
+  #addKeptLists({ name, history }: ServiceRecord, state: State): Settings | undefined {
+    const format = (one: State | undefined) => JSON.stringify([one?.hash, one?.settings]);
+    const isOfState = (number: number) => {
+      const release = this.#releases.find((one) => one.number === number);
+      return format(readOwn(release?.services ?? {}, name)) === format(state);
+    };
+    const kept = history.findLast(
+      ({ keptLists }) => keptLists !== undefined && isOfState(keptLists.release),
+    )?.keptLists;
+    if (kept === undefined || state.settings === undefined) return state.settings;
+    const { hosts, logins, withoutLogin, allowedClients } = kept;
+    return { ...state.settings, hosts, logins, withoutLogin, allowedClients };
+  }
+
   /** @throws ServiceError */
   #propose(record: ServiceRecord, state: State, label: string, warnings: string[]): Proposal {
     const { name, wanted } = record;
@@ -247,7 +262,7 @@ export class RollbackTargets {
     if (file === undefined)
       throw new ServiceError(`${name} no longer has its revision of ${label}, so nothing was changed`);
     const oldest = listStoredReleases(this.#view, this.#project).find((one) => Object.hasOwn(one.services, name));
-    const recorded = state.settings ?? file.settings;
+    const recorded = this.#addKeptLists(record, state) ?? file.settings;
     const settings = recorded ?? readOwn(oldest?.services ?? {}, name)?.settings ?? wanted.settings;
     if (recorded === undefined && this.#differs(name, state) && settings.hosts.length > 0)
       warnings.push(
