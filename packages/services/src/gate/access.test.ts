@@ -358,3 +358,8 @@ it("guards the other spellings of a restricted path that earlier code has left t
   const rule = listHostRules(cluster.view.listedServices()).find(({ prefix }) => prefix === "/admin");
   expect(rule).toMatchObject({ service: "admin", shadowed: { service: "web", logins: [{ user: "ann" }] } });
 });
+
+it("readmits no removed user to a renamed path, although he is still on the list of its host", () => {
+  const { settings } = restore(parse("a:ann,bob,cy a/admin:ann,bob"), parse("a:ann,bob,cy a/office:ann"));
+  expect(format(settings)).toBe("a:ann,bob,cy a/admin:ann a/office:ann");
+});

@@ -271,12 +271,17 @@ function listOpenings(
       continue;
     }
     const earlier = resolveFormer(former.get(owner) ?? [], place.prefix);
-    const known = keepKnownClients(access, before.inForce, service);
+    const own = before.inForce.filter((rule) => rule.service === service);
+    const known = keepKnownClients(
+      access,
+      own.map((rule) => resolveAccess(before.inForce, rule)),
+    );
     // The lists in force include the wanted ones that are meant for their service.
     const coming = findOwner(before.inForce, place)?.service === service ? {} : requested;
     const shared = [known, coming, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
-    const isOutdated = hasOnlyRemovedClients(before.inForce, rules, service, place);
-    const limit = isOutdated ? closeToAll(shared) : shared;
+    const renamed = limitByRenamed(before.inForce, rules, own, place);
+    const isOutdated = admitsNobody(renamed);
+    const limit = isOutdated ? closeToAll(shared) : intersectAccess(renamed, shared);
     // A list cannot be empty. The list of another place was never meant for this service, so it cannot stand in.
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
     if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
@@ -324,8 +329,7 @@ function isMisplaced(inForce: readonly HostRule[], rules: readonly HostRule[], p
 /**
  * A path may have been renamed. So a list that returns loses the clients who are on none of the service's lists now.
  */
-function keepKnownClients(access: Access, inForce: readonly HostRule[], service: string): Access {
-  const present = inForce.filter((rule) => rule.service === service).map((rule) => resolveAccess(inForce, rule));
+function keepKnownClients(access: Access, present: readonly Access[]): Access {
   const logins = present.flatMap((one) => one.logins ?? []);
   const networks = present.flatMap((one) => one.allowedClients ?? []);
   const known = logins.filter(({ user }) => access.logins?.some((one) => one.user === user));
@@ -337,23 +341,29 @@ function keepKnownClients(access: Access, inForce: readonly HostRule[], service:
 }
 
 /**
- * Reports whether a list returns to a path while another path of the service loses its list, as when a rename is taken
- * back, and none of its clients is on a present list of the service.
+ * If a list returns to one path while other paths of the service lose theirs, a rename may be taken back. The list then
+ * keeps only the clients of those paths, and admits nobody if there are none. `own` are the service's rules in force.
  */
-function hasOnlyRemovedClients(
+function limitByRenamed(
   inForce: readonly HostRule[],
   rules: readonly HostRule[],
-  service: string,
+  own: readonly HostRule[],
   place: Place,
-): boolean {
+): Access {
   const access = resolveAccess(rules, place);
-  const known = keepKnownClients(access, inForce, service);
-  const own = inForce.filter((rule) => rule.service === service);
-  return ACCESS_KINDS.some((kind) => {
-    const isReturning = access[kind] !== undefined && findGuard(inForce, place, kind) === undefined;
-    const isLosing = (rule: HostRule) => rule[kind] !== undefined && findGuard(rules, rule, kind) === undefined;
-    return isReturning && known[kind] === undefined && own.some(isLosing);
-  });
+  let limit: Access = {};
+  for (const kind of ACCESS_KINDS) {
+    const isGaining = (from: readonly HostRule[], to: readonly HostRule[], at: Place) => {
+      const guard = findGuard(from, at, kind);
+      return guard === undefined ? findGuard(to, at, kind) !== undefined : isDeeper(findGuard(to, at, kind), guard);
+    };
+    const losing = own.filter((rule) => rule[kind] !== undefined && isGaining(rules, inForce, rule));
+    if (losing.length === 0 || !isGaining(inForce, rules, place)) continue;
+    const clients = keepKnownClients(access, losing)[kind];
+    if (clients === undefined) return closeToAll({});
+    limit = { ...limit, [kind]: clients };
+  }
+  return limit;
 }
 
 /**
