@@ -2,7 +2,7 @@
 import type { Table } from "@keelson/proxy/core";
 import type { BackupEntity } from "../../api/entities.ts";
 import { FIRST_SECRET } from "./cluster.ts";
-import { isBroken } from "./file.ts";
+import { hasData, isBroken } from "./file.ts";
 import { isServing, type Observation, type Unit } from "./observation.ts";
 import { type Command, hasFlag, readWord, type Service } from "./script.ts";
 
@@ -82,7 +82,7 @@ export class Model {
   readonly deployed: Service[] = [];
   /** The last file of each service that the user has not removed since. */
   readonly latest = new Map<string, Service>();
-  /** The services that have got broken code while they had none that worked. */
+  /** The services that have got broken code while they had none that worked, or have kept it on their volumes. */
   readonly beganBroken = new Set<string>();
   secret = FIRST_SECRET;
   readonly secretChangesMs: number[] = [];
@@ -94,8 +94,10 @@ export class Model {
     for (const name of listDoomed(typed)) this.latest.delete(name);
     for (const service of command.file) this.latest.set(service.name, service);
     this.deployed.push(...command.file);
-    for (const { name } of command.file.filter(isBroken))
-      if (!isServing(typed.before, name)) this.beganBroken.add(name);
+    for (const service of command.file.filter(isBroken)) {
+      const staysOnItsData = hasData(service) && hasFlag(command, "no-revert");
+      if (staysOnItsData || !isServing(typed.before, service.name)) this.beganBroken.add(service.name);
+    }
     if (command.verb !== "secret") return;
     this.secret = readWord(command, 1);
     this.secretChangesMs.push(nowMs);
