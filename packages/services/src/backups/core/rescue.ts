@@ -52,7 +52,10 @@ export function describeRescue(situation: Situation, volume: VolumeRecord): stri
   const data = group.volumes.filter((one) => !isLogVolume(one));
   const times = new Map(data.map((one) => [one, measureSelections(selectNewest(view, one, isAvailable), one)]));
   const lacking = data.filter((one) => times.get(one) === undefined).map(formatName);
-  const moved = describeMovedCopy(situation, volume, Math.min(...Array.from(times.values(), (atMs) => atMs ?? 0)));
+  // A volume that its service has given up, or a cache, has no recent backup and needs none.
+  const backedUp = data.filter((one) => one.scheduledMs !== undefined && listUsers(view, one).length > 0);
+  const savedMs = Math.min(...(backedUp.length > 0 ? backedUp : data).map((one) => times.get(one) ?? 0));
+  const moved = describeMovedCopy(situation, volume, savedMs);
   if (moved !== undefined) return moved;
   if (lacking.length === data.length)
     return `${lacking.join(", ")} has no backup outside of ${machineName}, so only that machine can bring it back`;
