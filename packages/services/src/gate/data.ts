@@ -1,5 +1,6 @@
 // The rule: no data is left behind, or gets a second writer.
 import { pinAdopted } from "../data/core/adoption.ts";
+import { noteFormerUsers } from "../data/core/former-users.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
@@ -20,5 +21,6 @@ export function keepDataSafe(next: NextState): void {
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
   const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
-  for (const { condition, write } of pins) next.add({ conditions: [condition], writes: [write] });
+  const updates = [...pins, ...noteFormerUsers(view, changes)];
+  for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
 }

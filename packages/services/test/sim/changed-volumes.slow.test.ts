@@ -1,6 +1,7 @@
 // Restores and backups of volumes that have been given up, removed or moved.
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { describeRescue } from "../../src/backups/core/rescue.ts";
 import { defineService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
@@ -369,4 +370,32 @@ it("recovers no import that an undo has given up, although the log was not repla
   await operator.call("undoVolume", { volume: "shop_db" });
   await sim.fleet.run(MINUTE_MS);
   expect((await recover(shop)).sim.view.get("restore", "shop")?.atMs).toBeLessThanOrEqual(importedMs);
+});
+
+it("waits for the replay of a stopped project that a restore has given its log again", async () => {
+  const { shop, operator, pass, now, problems } = await start();
+  const atMs = now();
+  await pass(2);
+  await shop.deploy(describeShop(1), { forgetData: ["shop_log"] });
+  await pass(2);
+  await operator.call("stopProject", {}, "shop");
+  await shop.settle();
+  await shop.restore({ atMs, exactMs: atMs });
+  await pass(2);
+  expect(await problems()).toContain("volume shop_db: its backups wait until its service has started");
+});
+
+it("offers no old copy of a move only because a volume that was given up has no recent backup", async () => {
+  const { shop, sim, operator, pass } = await start({});
+  const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+  await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+  await pass(2);
+  const target = sim.fleet.machines.at(-1);
+  await operator.call("moveVolume", { volume: "shop_db17", machineId: target?.id });
+  await shop.settle();
+  await sim.skip(DAY_MS);
+  await pass(2);
+  target?.kill();
+  await sim.fleet.run(MINUTE_MS);
+  expect(describeRescue(sim.situation, sim.volume("shop_db17"))).toContain("run: fleetctl backup restore shop-db");
 });
