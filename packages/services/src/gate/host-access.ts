@@ -311,7 +311,11 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
     !next.listOrphans().includes(next.get(name)) &&
     isLive(next.get(name)) === isLive(next.view.listedService(name));
   const guards = ACCESS_KINDS.map((kind) => findGuard(before.inForce, place, kind));
-  const isDisturbed = next.author === "command" && guards.some((guard) => guard && !isLeftAlone(guard.service));
+  // A new service has no old code that could rely on them.
+  const { good, phase, isRestored } = next.get(service);
+  const isNew = good === undefined && phase === "deploying" && isRestored !== true;
+  const isDisturbed =
+    next.author === "command" && !isNew && guards.some((guard) => guard && !isLeftAlone(guard.service));
   return findOwner(before.wanted, place)?.service === service && keepsRelease(service) && !isDisturbed;
 }
 
