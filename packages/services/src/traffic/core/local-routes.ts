@@ -21,6 +21,13 @@ export function listUdpRoutes(service: ProxiedService, replicas: LocalReplicas):
   ];
 }
 
+/** A new port waits for the end of its rollout, so that it never leads to the old version. */
+function listOpenIpv6Ports({ wanted, good = wanted }: ServiceRecord) {
+  const { ipv6Ports = [] } = wanted.settings;
+  const earlier = good.settings.ipv6Ports ?? [];
+  return ipv6Ports.filter(({ port, target }) => earlier.some((one) => one.port === port && one.target === target));
+}
+
 /** Returns the ports of `PublishIPv6=` for the replicas that are scheduled to this machine. Those of the ingress come first. */
 export function listRelays(
   view: ServiceView,
@@ -29,8 +36,9 @@ export function listRelays(
   ingress: Table["ingress"],
 ): Table["relays"] {
   const relays = new Map<number, Relay>();
-  for (const { name, wanted } of records)
-    for (const { port, target } of wanted.settings.ipv6Ports ?? []) {
+  for (const record of records)
+    for (const { port, target } of listOpenIpv6Ports(record)) {
+      const { name } = record;
       const unit = [...instancesOf(view, name)].find((one) => one.target === machineId && one.desired === "launched");
       const slot = parseReplicaUnit(unit?.name ?? "")?.index;
       if (slot !== undefined) relays.getOrInsert(port, { port, service: name, slot, target });
