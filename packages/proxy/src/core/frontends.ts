@@ -284,9 +284,9 @@ ${formatLocalHop(directory, "txn.route")}\
 
 /** A listener rejects fleetd's test of the firewall after the handshake, so that the application never sees it. */
 function listeners({ ingress, services }: Table, host: HaproxyHost): string {
-  const sections = (ingress?.listeners ?? []).map(({ port, service: name, target }) => {
+  const sections = (ingress?.listeners ?? []).map(({ port, service: name, target, route: kept }) => {
     const service = services.find((one) => one.name === name);
-    const route = service && routeOf(service, target);
+    const route = service && (service.routes.find(({ id }) => id === kept) ?? routeOf(service, target));
     if (route === undefined || host.takenPorts.includes(port)) return "";
     const http = `${HTTP_OPTIONS}${NOTE_REQUEST}${SYNTAX_RULES}${formatForwardingRules(host.directory)}\
 ${formatRequestHold(host.directory, "sess.route")}\

@@ -173,7 +173,13 @@ export interface Ingress {
   readonly maintenance?: Readonly<Record<string, Maintenance>>;
   readonly hasAccessLog?: boolean;
   readonly floating?: FloatingAddress;
-  readonly listeners: readonly { readonly port: number; readonly service: string; readonly target: number }[];
+  readonly listeners: readonly {
+    readonly port: number;
+    readonly service: string;
+    readonly target: number;
+    /** The route that it keeps during a deploy. Default: that of `target`. */
+    readonly route?: RouteId;
+  }[];
   /** Networks of load balancers, whose forwarding headers are kept. */
   readonly trusted: readonly string[];
   /** Networks of load balancers that start each connection with a header of the PROXY protocol. */
@@ -218,9 +224,15 @@ export const hasActions = ({ allowedClients, logins, redirect, stripPrefixes }: 
 
 export const isHttp = (id: RouteId): boolean => id.startsWith("h");
 
-/** Returns the route of a service's port. */
+/**
+ * Returns the route of a service's port. While a deploy gives the port another position, two routes have it. One that
+ * also has another port leads there in some replicas, and must not be used.
+ */
 export function routeOf({ routes }: ProxiedService, port: number): Route | undefined {
-  return routes.find(({ ports }) => ports.includes(port)) ?? routes.find(({ id }) => id === "all");
+  const own = routes.filter(({ ports }) => ports.includes(port));
+  const any = routes.find(({ id }) => id === "all");
+  if (own.length < 2) return own[0] ?? any;
+  return own.find(({ ports }) => ports.length === 1) ?? any ?? own[0];
 }
 
 /** Reports whether a service has a replica on this machine that may get traffic. */

@@ -1,4 +1,4 @@
-import type { Table } from "@keelson/proxy/core";
+import { routeOf, type Table } from "@keelson/proxy/core";
 import { Prng } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
@@ -213,4 +213,28 @@ it("keeps the maintenance page of a service whose record cannot be read", () => 
   cluster.set(cluster.view.key("service", "web"), "{}");
   expect(cluster.view.unreadableServices()).toEqual(["web"]);
   expect(build(cluster, previous).ingress?.maintenance).toEqual({ web: maintenance });
+});
+
+it.for([
+  ["removes the port before it", [3000, 8080], [8080], "h1"],
+  ["swaps it with another one", [3000, 8080], [8080, 3000], "all"],
+  ["declares it in place of another one", [3000], [8080], "all"],
+] as const)("leads a listener only to its own target while a deploy %s", ([, before, after, expected]) => {
+  const define = (version: number, ports: readonly number[]) =>
+    propose(
+      { version, listeners: [{ port: 8000, target: 8080 }] },
+      { network: "bridge", ports: ports.map((port) => ({ port, isHttp: true })) },
+    );
+  const cluster = new TestCluster().putSingle("ingress", { machines: ["m1"], trusted: [] }).run(define(1, before));
+  cluster.deploy(define(2, after));
+  const { ingress, services } = build(cluster);
+  const routes = services.map((service) => ingress?.listeners[0]?.route ?? routeOf(service, 8080)?.id);
+  expect(routes).toEqual([expected]);
+});
+
+it("opens a new IPv6 port only when its rollout has completed", () => {
+  const cluster = start("m1");
+  cluster.deploy(propose({ ...PUBLIC, version: 2, ipv6Ports: [{ port: 2525, target: 25 }] }, CONTAINER.runtime));
+  expect(build(cluster).relays).toBeUndefined();
+  expect(build(cluster.end("web", "complete")).relays).toMatchObject([{ port: 2525 }]);
 });

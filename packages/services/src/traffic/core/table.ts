@@ -312,13 +312,21 @@ function ingressOf(
     maintenance: pages.length === 0 ? undefined : Object.fromEntries(pages),
     hasAccessLog,
     floating: floatingAddress ? describeFloating(view, floatingAddress, machineId, previous?.floating) : undefined,
-    listeners: listListenerRules(records, hosts),
+    listeners: listListenerRules(records, hosts).map((listener) => keepRoute(view, listener)),
     trusted,
     proxyProtocol,
     challengeHosts: listChallengeHosts(view),
     thumbprint: acme && view.single("acme-account")?.thumbprint,
     isReady: Object.keys(view.fleet.cordonsOf(machineId)).length === 0,
   };
+}
+
+/** If only the new version declares the target of a port, that route can have another port in the old version. */
+function keepRoute(view: ServiceView, listener: Ingress["listeners"][number]): Ingress["listeners"][number] {
+  const { wanted, good } = view.listedService(listener.service) ?? {};
+  const declares = (runtime: Runtime) => routesOf(runtime).some(({ exposed }) => exposed === listener.target);
+  const isNewlyDeclared = wanted && good && declares(wanted.runtime) && !declares(good.runtime);
+  return isNewlyDeclared ? { ...listener, route: "all" } : listener;
 }
 
 /** While a machine is away, the previous peers stay: its fleetd may be down while its keepalived runs, and both would then take the address. */
