@@ -152,7 +152,7 @@ it("brings the first deploy to an imported volume, and undoes the restore of a w
   await sim.complete(DATABASE);
   expect(where()).toBe("m3");
   await expect(sim.submit((now) => orderImport(now, "rows", "m2"))).rejects.toThrow("rows is on m3");
-  await expect(sim.submit((now) => orderBackups(now, "test", ["rows"]))).rejects.toThrow("no backup yet");
+  await expect(sim.submit((now) => orderBackups(now, "test", ["files"]))).rejects.toThrow("no backup yet");
   expect(await sim.command((now) => orderExport(now, "db"))).toContain("exported");
   await sim.command((now) => orderBackups(now, "backup", ["files"]));
   expect(await sim.command((now) => orderRestore(now, "rows", { from: "files" }))).toContain(
