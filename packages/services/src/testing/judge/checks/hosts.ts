@@ -54,6 +54,8 @@ export class HostCheck implements Check {
   onAccepted(typed: Typed): void {
     const { command, before } = typed;
     this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
+    // Until a service has returned to its path, the one above may refuse visitors whom both had admitted.
+    if (command.verb === "rollback" && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
     if (command.verb !== "deploy") return;
     const doomed = listDoomed(typed);
     const names = command.file.map(({ name }) => name);
