@@ -4,7 +4,7 @@ import type { Failure, HistoryEntry, ServiceRecord, Spec } from "@keelson/servic
 import { assert } from "@keelson/types";
 import { leaveOlderAtomic, mayHaveMigrated } from "../../../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../../../core/progress.ts";
-import { findCode, hasRun } from "../../../core/revisions.ts";
+import { findCode, findEntry, hasRun } from "../../../core/revisions.ts";
 
 /** The states, each with the `phase` that is stored for it. Other fields of the record distinguish the states that share a phase. */
 const PHASES = {
@@ -113,9 +113,14 @@ function endsProtection(record: ServiceRecord): boolean {
   return (isOnlyAttempt && record.mayHaveMigrated !== true) || !hasRun(record, findCode(record, wanted.revision));
 }
 
-/** If only settings were changed, the revision itself is still good. */
+/**
+ * If only settings were changed, the revision itself is still good. So is a new secret that the good code has accepted.
+ */
 function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
-  const isGood = record.wanted.revision === record.good?.revision;
+  const { wanted, good } = record;
+  const hasSameCode = good !== undefined && findCode(record, wanted.revision) === findCode(record, good.revision);
+  const hasSucceeded = findEntry(record, wanted.revision)?.outcome === "deployed";
+  const isGood = wanted.revision === good?.revision || (hasSameCode && hasSucceeded);
   const history = isGood ? record.history : noteOutcome(record, "failed");
   const isDataAtRisk = record.protectedBackups !== undefined && mayHaveMigrated({ ...record, failure });
   return { failure, history, mayHaveMigrated: isDataAtRisk || undefined };
