@@ -13,6 +13,7 @@ import {
 import { isPartOf } from "../../core/catalog.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
+import { isMigration } from "../../core/revisions.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { guardPlace, recallExposure } from "../../gate/exposure.ts";
@@ -23,6 +24,7 @@ import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findPruned, listReplaced } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
 import { findPutAside } from "./fallback.ts";
+import { hashUnitFile } from "./spec.ts";
 
 /** The services of the release to which a project returns. */
 type Peers = readonly Pick<Proposal, "name" | "settings">[];
@@ -60,6 +62,20 @@ export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal 
     content: findSecretContent(view, proposal, name),
   }));
   return { ...proposal, runtime: { ...proposal.runtime, secrets } };
+}
+
+/**
+ * A revert returns to the earlier values of secrets, and today's follow when it has ended. Returns a stored revision
+ * with those, for a command that comes first. It stays as it is if they have already failed or are gone.
+ */
+export function renewRevertedSecrets(view: ServiceView, stored: Proposal): Proposal {
+  const record = view.listedService(stored.name);
+  if (record?.isReverted !== true || isMigration(stored)) return stored;
+  const contents = stored.runtime.secrets.map(({ name }) => view.get("secret", name)?.content);
+  if (!contents.every((content) => content !== undefined && isReadable(view, content))) return stored;
+  const renewed = refreshSecrets(view, stored);
+  const hash = hashUnitFile(renewed);
+  return record.history.some((entry) => entry.hash === hash && entry.outcome === "failed") ? stored : renewed;
 }
 
 function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {

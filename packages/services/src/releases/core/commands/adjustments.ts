@@ -13,6 +13,7 @@ import { refuseOneOff } from "../checks.ts";
 import { isOtherVersion, withReplicas } from "../fallback.ts";
 import { type Circumstances, type Plan, planAdjustment } from "../plan.ts";
 import { addRevision, applyProposal, type Edit, liftStop, updateService } from "../steps.ts";
+import { renewRevertedSecrets } from "../today.ts";
 
 /** `fleetctl scale`. The number also applies to whatever a deploy that is under way may return to. @throws ServiceError */
 export function planScale(view: ServiceView, stored: Proposal, replicas: number, at: Circumstances): Plan {
@@ -20,7 +21,7 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
   if (runtime.isGlobal)
     throw new ServiceError(`${name} is global, so it always has one replica on each machine and cannot be scaled`);
   const edit = beginEdit(view, [stored], "scale", at);
-  const change = updateService(edit, { ...stored, settings: { ...settings, replicas } });
+  const change = updateService(edit, { ...renewRevertedSecrets(view, stored), settings: { ...settings, replicas } });
   if (replicas === 0) allowRevert(edit.next, name);
   scaleFallbacks(edit.next, name, replicas);
   keepFailureWhileStopped(edit.next, name);
@@ -30,14 +31,16 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
 /** `fleetctl restart`. It also starts a stopped service. @throws ServiceError */
 export function planRestart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
   const edit = beginEdit(view, stored, "restart", at);
-  const changes = stored.map((proposal) => addRevision(edit, proposal, liftStop(edit, proposal.name)));
+  const renewed = stored.map((proposal) => renewRevertedSecrets(view, proposal));
+  const changes = renewed.map((proposal) => addRevision(edit, proposal, liftStop(edit, proposal.name)));
   return planAdjustment(edit.next, changes);
 }
 
 /** `fleetctl start`. @throws ServiceError */
 export function planStart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
   const edit = beginEdit(view, stored, "restart", at);
-  const changes = stored.map((proposal) => applyProposal(edit, proposal, liftStop(edit, proposal.name)));
+  const renewed = stored.map((proposal) => renewRevertedSecrets(view, proposal));
+  const changes = renewed.map((proposal) => applyProposal(edit, proposal, liftStop(edit, proposal.name)));
   return planAdjustment(edit.next, changes);
 }
 
