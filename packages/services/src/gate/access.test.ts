@@ -363,3 +363,15 @@ it("readmits no removed user to a renamed path, although he is still on the list
   const { settings } = restore(parse("a:ann,bob,cy a/admin:ann,bob"), parse("a:ann,bob,cy a/office:ann"));
   expect(format(settings)).toBe("a:ann,bob,cy a/admin:ann a/office:ann");
 });
+
+it("applies a later deploy's list to a host that still waits for its new service", () => {
+  const withUsers = (text: string, hosts: string, version: number) => {
+    const { logins = [] } = parse(`a:${text}`);
+    const web = define("web", hosts, version);
+    return { ...web, settings: { ...web.settings, logins: logins.map(({ user, hash }) => ({ user, hash })) } };
+  };
+  const cluster = new TestCluster().run(withUsers("ann,bob", "a b", 1));
+  cluster.deploy([withUsers("ann,bob", "a", 2), define("api", "b:ann,bob")]);
+  cluster.end("web", "complete").run(withUsers("ann", "a", 3));
+  expect(listUsers(cluster, "b")).toBe("ann");
+});

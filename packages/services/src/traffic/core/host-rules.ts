@@ -13,9 +13,9 @@ import {
   listEnclosing,
   resolveAccess,
 } from "@keelson/proxy/core";
-import { type ServiceRecord, specsOf, type Ways } from "@keelson/service-records/schemas";
+import { type ServiceRecord, type Spec, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { findCode, hasRun } from "../../core/revisions.ts";
-import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { admitBoth, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
@@ -84,15 +84,25 @@ function listAwaitedWays(record: ServiceRecord, live: readonly ServiceRecord[]):
   const moves = listOpenMoves(record).filter((move) =>
     live.some(({ name, wanted }) => name === move.from && canServe(wanted, move)),
   );
-  return moves.map(({ subject, from: service, host, listener }) => ({
-    subject,
-    host: host && {
-      ...host,
-      service,
-      redirect: host.redirect && { to: host.redirect.to, status: host.redirect.status },
-    },
-    listener: listener && { ...listener, service },
-  }));
+  return moves.map(({ subject, from: service, host, listener }) => {
+    const redirect = host?.redirect && { to: host.redirect.to, status: host.redirect.status };
+    const first = live.find(({ name }) => name === service)?.wanted;
+    const later = (first?.release ?? 0) > (record.wanted.release ?? 0) ? first : undefined;
+    return {
+      subject,
+      host: host && applyLaterLists({ ...host, service, redirect }, later),
+      listener: listener && { ...listener, service },
+    };
+  });
+}
+
+/** While a host waits for its new service, a later deploy of the first one can restrict all of that one's hosts. */
+function applyLaterLists(rule: HostRule, later: Spec | undefined): HostRule {
+  if (later === undefined) return rule;
+  const [general] = buildRules(rule.service, { ...later.settings, hosts: [{ host: rule.host, prefix: rule.prefix }] });
+  if (general === undefined || !haveCommonClient(rule, general)) return rule;
+  const access = intersectAccess(rule, general);
+  return { ...rule, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
 }
 
 /** Returns one way for each host, path and port. */
