@@ -8,8 +8,7 @@ import { readState } from "../replicas/core/rollout/states.ts";
 import { readCircumstances } from "./commit.ts";
 import { planSecrets } from "./core/commands/adjustments.ts";
 import type { Plan } from "./core/plan.ts";
-import { hashUnitFile } from "./core/spec.ts";
-import { refreshSecrets } from "./core/today.ts";
+import { hasFailedWith, refreshSecrets } from "./core/today.ts";
 import { storedProposal } from "./stored.ts";
 
 /** Reports whether a revert has left a service with an earlier value of a secret. A migration does not run again, so it is left alone. */
@@ -24,14 +23,13 @@ export function hasRevertedSecrets(view: ServiceView, record: ServiceRecord): bo
 /** Plans the rollout of today's secrets. Returns undefined if it has already failed or is refused, and `fleetctl secret ls` then names the service. */
 export async function planSecretRefresh(
   parts: Pick<Parts, "view" | "registry" | "clock">,
-  { name, history }: ServiceRecord,
+  record: ServiceRecord,
 ): Promise<Plan | undefined> {
+  const { name } = record;
   try {
     const at = await readCircumstances(parts, [name]);
     const renewed = refreshSecrets(parts.view, await storedProposal(parts, name));
-    const hash = hashUnitFile(renewed);
-    const hasFailed = history.some((entry) => entry.hash === hash && entry.outcome === "failed");
-    return hasFailed ? undefined : planSecrets(parts.view, [renewed], at);
+    return hasFailedWith(record, renewed) ? undefined : planSecrets(parts.view, [renewed], at);
   } catch (error) {
     if (error instanceof ServiceError) return undefined;
     throw error;

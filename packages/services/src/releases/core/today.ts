@@ -7,6 +7,7 @@ import {
   type Exposure,
   type PublishedPort,
   ServiceError,
+  type ServiceRecord,
   Settings,
   type Spec,
 } from "@keelson/service-records/schemas";
@@ -74,8 +75,13 @@ export function renewRevertedSecrets(view: ServiceView, stored: Proposal): Propo
   const contents = stored.runtime.secrets.map(({ name }) => view.get("secret", name)?.content);
   if (!contents.every((content) => content !== undefined && isReadable(view, content))) return stored;
   const renewed = refreshSecrets(view, stored);
-  const hash = hashUnitFile(renewed);
-  return record.history.some((entry) => entry.hash === hash && entry.outcome === "failed") ? stored : renewed;
+  return hasFailedWith(record, renewed) ? stored : renewed;
+}
+
+/** Reports whether a rollout of the same revision with the same secrets has failed. */
+export function hasFailedWith({ history }: ServiceRecord, proposal: Proposal): boolean {
+  const hash = hashUnitFile(proposal);
+  return history.some((entry) => entry.hash === hash && entry.outcome === "failed");
 }
 
 function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
