@@ -97,13 +97,8 @@ function refuseSkippedLog(view: ServiceView, volume: VolumeRecord, choice: Choic
   const backup = findChosenBackup(view, choice);
   if (backup === undefined || ancestorId === undefined || ancestorId === volume.id) return;
   const continues = ({ log, atMs }: Backup) => log?.volumes.includes(ancestorId) === true && atMs > backup.atMs;
-  if (
-    !view
-      .all("volume")
-      .values()
-      .some(({ backups }) => backups.some(continues))
-  )
-    return;
+  const volumes = [...view.all("volume").values()];
+  if (!volumes.some(({ backups }) => backups.some(continues))) return;
   const project = findProject(view, volume) ?? "PROJECT";
   throw new ServiceError(
     `that data is from an earlier volume ${formatName(volume)}, and its last changes are in a log. To replay it, use fleetctl backup restore ${project}. To do without them, add --id ${backup.id}`,

@@ -14,15 +14,14 @@ function findUnrestored(view: ServiceView, path: string, isRollback: boolean): V
   return records.find(({ isLeftOut, backups }) => (isLeftOut === true || isDeleted) && backups.length > 0);
 }
 
+interface Options {
+  readonly forgetData?: readonly string[] | undefined;
+  readonly isRollback: boolean;
+}
+
 /** Refuses to start a service on an empty volume in place of one that only the backups have. @throws ServiceError */
-export function checkLostVolumes(
-  view: ServiceView,
-  proposal: Proposal,
-  {
-    forgetData = [],
-    isRollback,
-  }: { readonly forgetData?: readonly string[] | undefined; readonly isRollback: boolean },
-): void {
+export function checkLostVolumes(view: ServiceView, proposal: Proposal, options: Options): void {
+  const { forgetData = [], isRollback } = options;
   const unit = replicaUnit(proposal.name, 1);
   for (const { path } of listVolumes(proposal.options, unit)) {
     const name = nameVolume({ unit, path });
