@@ -3,7 +3,7 @@ import { type Digest, isVerifiable } from "@keelson/oci";
 import { COLLECTIONS, list, number, text, texts } from "@keelson/service-records/schemas";
 import * as z from "zod";
 
-const { project, imageConfig } = COLLECTIONS.pushed.shape;
+const { project, imageConfig, dockerId } = COLLECTIONS.pushed.shape;
 const digest = z.custom<Digest>((value) => /^sha\d+:[0-9a-f]+$/.test(String(value)) && isVerifiable(value as Digest));
 const size = z.coerce
   .number<number>()
@@ -27,7 +27,13 @@ export const PushPlanEntity = z.object({
 });
 export const BlobQuery = z.object({ project, digest, size, offset: size, server });
 /** `isConfined` is set by a server that passes on the call of a project's credential. */
-export const PushRequest = ImageQuery.extend({ contents, imageConfig, server, isConfined: z.boolean().optional() });
+export const PushRequest = ImageQuery.extend({
+  contents,
+  imageConfig,
+  dockerId,
+  server,
+  isConfined: z.boolean().optional(),
+});
 export const RestoreImageRequest = z.object({ image: text, contents });
 
 export const PushedImageEntity = z.object({
@@ -40,6 +46,8 @@ export const PushedImageEntity = z.object({
   architectures: texts,
   sizeBytes: number,
   pushedMs: number,
+  /** The ID that Docker had for it, if a takeover has pushed it. Missing in 0.6.0. */
+  dockerId: text.optional(),
   /** The number of online servers that have it. */
   copies: number,
 });

@@ -1,5 +1,6 @@
 import { VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { formatPosition } from "@keelson/quadlet/internal";
+import type { PushedImageEntity } from "@keelson/services/client";
 import { ADDRESS_VARIABLE, type Definition, SYNTAX, serviceName } from "@keelson/services/definition";
 import { CoreError } from "@keelson/types";
 import { Attachments, attachServiceFiles } from "./attachments.ts";
@@ -43,12 +44,21 @@ interface Batch {
   readonly needed: ContainerUnit[];
 }
 
+export interface Definitions {
+  readonly definitions: Definition[];
+  /** The global units that mount the devices of `.volume` files. */
+  readonly needed: ContainerUnit[];
+  readonly uploads: Uploads;
+  /** The images from a takeover that the registry's replace. Remove their names when the deploy has succeeded. */
+  readonly superseded: readonly Pick<PushedImageEntity, "project" | "name">[];
+}
+
 /** Turns files into the definitions of services, and prints their warnings. @throws DeployError with all errors of all files */
 export async function readDefinitions(
   host: DeployHost,
   paths: readonly string[],
   options: ReadOptions,
-): Promise<{ definitions: Definition[]; needed: ContainerUnit[]; uploads: Uploads }> {
+): Promise<Definitions> {
   const specs = [...(options.composeSpecs ?? []), ...(await readUnitSpecs(host, paths))];
   const heads = specs.map((spec) => {
     const keys = takeServiceKeys(spec);
@@ -70,7 +80,7 @@ export async function readDefinitions(
   // A build takes minutes, so what is already known to be wrong is reported first.
   const isSlow = options.findRunning !== undefined || specs.some(({ extras }) => extras.build !== undefined);
   if (isSlow && specs.some(({ errors }) => errors.length > 0)) reportProblems(host, specs);
-  for (const { spec, keys } of heads) await images.build(spec, keys.runtime.project);
+  await images.provide(heads.map(({ spec, keys }) => ({ spec, project: keys.runtime.project })));
   const defined = new Map<Definition, ServiceSpec>();
   for (const { spec, keys, name } of heads) {
     try {
@@ -86,7 +96,8 @@ export async function readDefinitions(
   reportProblems(host, specs);
   if (options.image !== undefined && !images.isReplaced)
     throw new DeployError(`no file has an image of the repository of --image ${options.image}`);
-  return { definitions: startBackendsFirst(defined, options.existing), needed: batch.needed, uploads: batch.uploads };
+  const definitions = startBackendsFirst(defined, options.existing);
+  return { definitions, needed: batch.needed, uploads: batch.uploads, superseded: images.superseded };
 }
 
 function nameOf(spec: ServiceSpec, { runtime }: ServiceKeys): string {

@@ -67,8 +67,27 @@ export class ImagePusher {
     return await this.upload(project, name, images);
   }
 
-  /** Pushes an archive, an OCI layout, standard input for `-`, or an image of Docker or Podman. @throws CoreError */
-  async push(project: string, source: string, givenName?: string): Promise<ResolvedImage> {
+  /** Returns the ID of the image that Docker or Podman on this computer has under a name, if there is one. */
+  async identifyLocal(name: string): Promise<string | undefined> {
+    const { env, signal } = this.#options;
+    try {
+      const tool = await ContainerTool.find(env, signal, name);
+      const id = await tool.identify(name);
+      // Podman leaves out the algorithm.
+      return id.includes(":") ? id : `sha256:${id}`;
+    } catch (error) {
+      if (error instanceof DeployError) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Pushes an archive, an OCI layout, standard input for `-`, or an image of Docker or Podman.
+   *
+   * @param dockerId in a takeover, the ID that Docker has for the image
+   * @throws CoreError
+   */
+  async push(project: string, source: string, givenName?: string, dockerId?: string): Promise<ResolvedImage> {
     const { env, signal } = this.#options;
     const { architectures } = await this.#readCluster();
     const isFile = source === "-" || existsSync(source);
@@ -82,7 +101,7 @@ export class ImagePusher {
       this.#options.say(
         `WARNING: ${name} cannot run on the machines with ${other}: keep it off them with MachineMetadata=`,
       );
-    return await this.upload(project, name, [image]);
+    return await this.upload(project, name, [image], { dockerId });
   }
 
   #readCluster(): Promise<ImagesEntity> {
@@ -118,7 +137,7 @@ export class ImagePusher {
     project: string,
     given: string,
     images: readonly OutgoingImage[],
-    label = spellImage(given),
+    { label = spellImage(given), dockerId }: { readonly label?: string; readonly dockerId?: string } = {},
   ): Promise<ResolvedImage> {
     const { services, signal, isDryRun, say, showProgress } = this.#options;
     const [first, name] = [images[0], spellImage(given)];
@@ -131,7 +150,8 @@ export class ImagePusher {
       showProgress(`${label}: uploading ${formatBytes(sent)} of ${formatBytes(total)}`);
     const sent = await uploadBlobs(services, blobs, { project, signal, mayRelay: true, onProgress });
     const contents = { root: root.digest, blobs, architectures: images.map(({ architecture }) => architecture) };
-    const pushed = await services.call("pushImage", { project, name, contents, imageConfig, server: sent.server });
+    const request = { project, name, contents, imageConfig, dockerId, server: sent.server };
+    const pushed = await services.call("pushImage", request);
     const copies = await this.#awaitCopies(pushed);
     const layers = new Set(images.flatMap((image) => image.blobs.slice(1).map(({ digest }) => digest)));
     const count = sent.blobs.filter(({ digest }) => layers.has(digest)).length;

@@ -1,10 +1,20 @@
 import { RegistryError } from "@keelson/images";
+import type { PushedImageEntity } from "@keelson/services/client";
 import { CoreError, formatErrorChain } from "@keelson/types";
+import { PushedImages } from "./image-pushed.ts";
 import type { ImagePusher } from "./image-pusher.ts";
 import { type Deployed, ImageResolver, type ResolvedImage } from "./image-resolver.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 const repositoryOf = (image: string): string => image.replace(/(?::[\w.${}-]+)?(?:@.*)?$/, "");
+
+const findImageName = (spec: ServiceSpec): string | undefined => spec.values("Container", "Image").at(-1)?.value;
+
+/** A service of the deploy. */
+interface ImageUser {
+  readonly spec: ServiceSpec;
+  readonly project: string;
+}
 
 export interface ImagesOptions {
   /** `--image`. */
@@ -13,8 +23,8 @@ export interface ImagesOptions {
   /** The cluster's services. */
   readonly existing: readonly Deployed[];
   /** Default: nothing is built, and the cluster's pushed images are not used. */
-  readonly pusher?: Pick<ImagePusher, "find" | "build">;
-  /** In a takeover, returns the image that Docker runs for a service of the Compose file, if it has the name in the file. */
+  readonly pusher?: Pick<ImagePusher, "find" | "build" | "identifyLocal">;
+  /** In a takeover, returns the image that Docker runs for a service of the Compose file, if it has a container. */
   readonly findRunning?: (service: string, name: string) => Promise<ResolvedImage | undefined>;
   /** `--build`. */
   readonly isBuilding?: boolean;
@@ -26,29 +36,52 @@ export interface ImagesOptions {
 export class Images {
   readonly #options: ImagesOptions;
   readonly #resolver: ImageResolver;
-  /** The images of `build`, by their names in the file. Those without a value are pulled. */
-  readonly #built = new Map<string, ResolvedImage | undefined>();
-  /** The images of `findRunning`. */
-  readonly #running = new Map<ServiceSpec, ResolvedImage | undefined>();
+  readonly #pushed: PushedImages;
+  /** The images that this deploy has taken over or built, by their names in the file. */
+  readonly #provided = new Map<string, ResolvedImage>();
+  /** The names of the images that have `build`, but are pulled instead. */
+  readonly #unbuilt = new Set<string>();
   /** Whether `--image` has replaced one. */
   isReplaced = false;
 
   constructor(options: ImagesOptions) {
     this.#options = options;
     this.#resolver = new ImageResolver(options.existing, options.signal);
+    this.#pushed = new PushedImages(options.pusher);
   }
 
-  /** Builds and pushes the image of a service with `build`, unless it is to be pulled. Other services may name the same image. @throws CoreError */
-  async build(spec: ServiceSpec, project: string): Promise<void> {
-    const { pusher, isBuilding, findRunning } = this.#options;
-    const [{ build }, name] = [spec.extras, spec.values("Container", "Image").at(-1)?.value];
-    if (name !== undefined && !this.#isOverridden(name) && !(isBuilding === true && build !== undefined))
-      this.#running.set(spec, await findRunning?.(spec.stem, name));
-    if (this.#running.get(spec) !== undefined) return;
+  /** See `PushedImages.superseded`. */
+  get superseded(): PushedImageEntity[] {
+    return this.#pushed.superseded;
+  }
+
+  /** Takes over or builds the images that are not pulled. Several services may name the same one. @throws CoreError */
+  async provide(users: readonly ImageUser[]): Promise<void> {
+    const { image: override, isBuilding, findRunning } = this.#options;
+    const rebuilt = users.filter(({ spec }) => isBuilding === true && spec.extras.build !== undefined);
+    for (const { spec } of users) {
+      const name = findImageName(spec);
+      if (name === undefined) continue;
+      if (override !== undefined && this.#isOverridden(name)) {
+        this.#pushed.preferRegistry(override);
+        continue;
+      }
+      if (spec.extras.isAlwaysPulled === true) this.#pushed.preferRegistry(name);
+      if (rebuilt.some((other) => findImageName(other.spec) === name)) continue;
+      const running = await findRunning?.(spec.stem, name);
+      if (running !== undefined) this.#provided.set(name, running);
+    }
+    for (const user of users) await this.#build(user);
+  }
+
+  async #build({ spec, project }: ImageUser): Promise<void> {
+    const { pusher, isBuilding } = this.#options;
+    const { build } = spec.extras;
+    const name = findImageName(spec);
     if (build === undefined || name === undefined || pusher === undefined) return;
-    if (this.#built.has(name) || this.#isOverridden(name)) return;
-    const isPulled = build.mayPull && isBuilding !== true && (await this.#mayExist(name));
-    this.#built.set(name, isPulled ? undefined : await pusher.build(project, name, build));
+    if (this.#provided.has(name) || this.#unbuilt.has(name) || this.#isOverridden(name)) return;
+    if (build.mayPull && isBuilding !== true && (await this.#mayExist(name))) this.#unbuilt.add(name);
+    else this.#provided.set(name, await pusher.build(project, name, build));
   }
 
   /** A registry that does not answer is no reason to deploy something else. Docker Hub denies access to what does not exist. */
@@ -77,7 +110,7 @@ export class Images {
   }
 
   async #pin(spec: ServiceSpec, service: string, project: string): Promise<ResolvedImage | undefined> {
-    const { image: override, isResolving, pusher } = this.#options;
+    const { image: override, isResolving } = this.#options;
     for (const entry of spec.values("Container", "AutoUpdate")) {
       spec.warn(entry, "has no effect: a new image is a deploy");
       spec.edit(entry, undefined);
@@ -89,8 +122,8 @@ export class Images {
     let image = imageFile === undefined ? entry.value : /^\s*Image\s*=\s*(\S+)/m.exec(imageFile)?.[1];
     if (image === undefined || imageFile?.includes("ImageTag") === true) return undefined;
     if (override !== undefined && this.#isOverridden(image)) [image, this.isReplaced] = [override, true];
-    const pushed =
-      this.#running.get(spec) ?? (this.#built.has(image) ? this.#built.get(image) : await pusher?.find(project, image));
+    const isUnbuilt = this.#unbuilt.has(image);
+    const pushed = this.#provided.get(image) ?? (await this.#pushed.choose(spec, project, image, { isUnbuilt }));
     if (pushed !== undefined) {
       for (const pull of spec.values("Container", "Pull")) spec.edit(pull, undefined);
       spec.edit(entry, pushed.image);

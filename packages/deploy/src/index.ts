@@ -1,5 +1,6 @@
 export { type ReadOptions, readDefinitions } from "./definitions.ts";
 export type { DeployHost } from "./host.ts";
+export { describeInspected, type InspectedImage } from "./image-inspected.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export type { FirstContent, Uploads } from "./large-files.ts";
 export { isProjectPath, printProject, readComposeSpecs, readProject, readProjectName } from "./read-compose.ts";

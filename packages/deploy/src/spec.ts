@@ -26,6 +26,7 @@ type Extras = Pick<
   | "hookJobs"
   | "entrypointWords"
   | "build"
+  | "isAlwaysPulled"
   | "policy"
   | "input"
   | "unset"
@@ -83,6 +84,7 @@ export class ServiceSpec {
       hookJobs: source.hookJobs ?? [],
       entrypointWords: source.entrypointWords,
       build: source.build,
+      isAlwaysPulled: source.isAlwaysPulled,
       policy: source.policy,
       input: source.input,
       unset: source.unset,

@@ -22,7 +22,7 @@ import { CommandError, type Context, type Io } from "../io.ts";
 import { Takeover } from "../takeover/from-docker.ts";
 import { returnToDocker } from "../takeover/to-docker.ts";
 import { waitForGlobal } from "../wait-global.ts";
-import { createPusher } from "./images.ts";
+import { createPusher, removeSuperseded } from "./images.ts";
 import { destroyAll, reportDestroyed } from "./services.ts";
 
 export interface DeployFlags
@@ -95,7 +95,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const pusher = createPusher(context, isDryRun);
   const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features()));
   const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
-  const { definitions, needed, uploads } = await readDefinitions(host, paths, {
+  const { definitions, needed, uploads, superseded } = await readDefinitions(host, paths, {
     ...flags,
     existing: before,
     composeSpecs,
@@ -135,7 +135,9 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     return await takeover.carryOut(definitions, { check, start });
   }
   if (project !== undefined && !flags.mayStartEmpty) await checkDockerVolumes(context, definitions, before, project);
-  return await start(await checkDirectories(context, definitions, before));
+  const exitCode = await start(await checkDirectories(context, definitions, before));
+  if (exitCode === 0 && !isDryRun) await removeSuperseded(context, superseded);
+  return exitCode;
 }
 
 /** @throws CommandError */
@@ -148,7 +150,7 @@ function checkTakeoverFlags(flags: DeployFlags, isOnlyProject: boolean): void {
 }
 
 /** What a deploy needs besides its request. */
-interface Prepared extends Omit<Awaited<ReturnType<typeof readDefinitions>>, "definitions"> {
+interface Prepared extends Omit<Awaited<ReturnType<typeof readDefinitions>>, "definitions" | "superseded"> {
   /** The services that the cluster has. */
   readonly before: readonly ServiceEntity[];
   readonly pruned: readonly ServiceEntity[];

@@ -1,5 +1,6 @@
 import { formatAgo, formatBytes, spacedTable } from "@keelson/cli";
 import { ImagePusher } from "@keelson/deploy";
+import { ApiError } from "@keelson/fleet/client";
 import { DEFAULT_PROJECT, SYNTAX } from "@keelson/services/definition";
 import { CommandError, type Context } from "../io.ts";
 import { Progress } from "../progress.ts";
@@ -56,6 +57,18 @@ export async function listImages({ io, services }: Context, isJson: boolean): Pr
   const header = ["PROJECT", "IMAGE", "DIGEST", "SIZE", "PUSHED", "SERVERS"];
   io.out(isJson ? `${JSON.stringify(images, null, 2)}\n` : spacedTable([header, ...rows]));
   return 0;
+}
+
+/** Removes the names of images that a deploy has replaced, so that no later deploy returns to them. */
+export async function removeSuperseded(
+  { services }: Context,
+  images: readonly { readonly project: string; readonly name: string }[],
+): Promise<void> {
+  for (const { project, name } of images)
+    await services.call("removeImage", { project, name }).catch((error: unknown) => {
+      // Another deploy has been faster.
+      if (!(error instanceof ApiError && error.status === 404)) throw error;
+    });
 }
 
 /** Runs `fleetctl image rm`. */

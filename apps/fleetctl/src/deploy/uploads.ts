@@ -49,7 +49,7 @@ export async function uploadFiles(
   await using tags = new AsyncDisposableStack();
   const pusher = createPusher(context);
   for (const { label, project, name, images } of uploads.archives) {
-    await pusher.upload(project, name, images, label);
+    await pusher.upload(project, name, images, { label });
     tags.defer(async () => {
       await services.call("removeImage", { project, name }).catch(ifUnanswered(undefined));
     });

@@ -66,6 +66,7 @@ export function translateContainer(out: Output): void {
   else if (pull?.text === "missing" || pull?.text === "if_not_present") out.text("Pull", pull, "missing");
   else if (pull?.text !== "always" && pull?.text !== "build")
     pull?.warn("has no effect: each deploy asks the registry, unless it has --no-resolve-image");
+  out.isAlwaysPulled = /^(?:always|refresh|daily|weekly|every_\w+)$/.test(pull?.text ?? "missing");
   if (!/^(?:|runc|crun)$/.test(runtime?.text ?? ""))
     runtime?.refuse("is not supported: remove it, and name the files of a GPU in devices");
   out.text("StopTimeout", grace, grace && String(Math.ceil(grace.durationMs / 1_000)));

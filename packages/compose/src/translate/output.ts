@@ -100,6 +100,8 @@ export interface TranslatedService {
   /** The number of words in `entrypoint`. All but the first are at the start of `Exec=`. */
   readonly entrypointWords?: number;
   readonly build?: Build;
+  /** Set if its `pull_policy` asks for the registry's image even though Docker has one of that name. */
+  readonly isAlwaysPulled?: boolean;
   readonly policy?: RestartPolicy;
   /** Set if its standard input stays open: `terminal` for `tty`, and otherwise `open`. */
   readonly input?: "terminal" | "open";
@@ -137,6 +139,7 @@ export class Output implements TranslatedService {
   readonly unset: string[] = [];
   entrypointWords?: number;
   build?: Build;
+  isAlwaysPulled?: boolean;
   policy?: RestartPolicy;
   input?: "terminal" | "open";
   readonly hooks = new Map<HookKind, readonly Hook[]>();

@@ -105,8 +105,14 @@ async function describeImage(path: string, { images, transport }: FoundImages) {
   if (image === undefined || others.length > 0)
     throw new ArchiveError(`${path} contains ${images.length} images: save each one to an archive of its own`);
   const { source, names } = image;
+  for (const layer of source.layers) await requireLayer(layer);
   const documents = transport === "docker-archive" ? await describeSaved(source) : describeLayout(source);
   return { names, config: source.config, ...documents };
+}
+
+/** With containerd's image store, `docker save` can leave out layers and still succeed. @throws ArchiveError */
+async function requireLayer(layer: SourceLayer): Promise<void> {
+  for await (const _ of layer.open(undefined)) break;
 }
 
 function describeLayout(source: ImageSource): Pick<OutgoingImage, "manifest" | "blobs"> {

@@ -64,6 +64,8 @@ export const COLLECTIONS = {
     pushedMs: z.number(),
     /** Whether the credential of a project has pushed it. */
     isConfined: z.boolean().optional(),
+    /** The ID that Docker had for it, if a takeover has pushed it. Version 0.6.0 did not record that. */
+    dockerId: z.string().max(200).optional(),
   }),
   secret: z.object({ content: contentId, updatedMs: z.number() }),
   /** Lists `files/<id>` of the data prefix. */
