@@ -34,6 +34,8 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: scaled(1_500_000)
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let mirror: string;
+  /** What the commands of the transcripts have really printed, in their order. */
+  const history: Exchange[] = [];
   const poll = (script: string) =>
     expect.poll(() => servers.on("m1", script), { interval: 1_000, timeout: scaled(180_000) });
 
@@ -79,6 +81,7 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: scaled(1_500_000)
       if (!IS_UPDATE) expect.soft(describeShape(output), command).toEqual(describeShape(shown));
       exchanges.push({ command, output });
     }
+    history.push(...exchanges);
     return formatTranscript(exchanges);
   }
 
@@ -130,6 +133,18 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: scaled(1_500_000)
     await servers.on("m1", blockWith("--to /mnt/backups", "guides/backups").replace("/mnt/backups", "/disk"));
     await servers.on("m1", "fleetctl backup run; fleetctl backup test");
     await servers.on("m1", blockWith("osctl trust recovery prod.recovery\n", "operate/recovery"));
+  });
+
+  it("prints no warning and repeats no advice in its second deploy, and shows that advice in a dry run", async () => {
+    const [first, second] = history.filter(({ command }) => command.startsWith("fleetctl deploy"));
+    expect(first?.output).toMatch(/daily backups.*data reboots/s);
+    // Every other line would be a warning or advice.
+    const progress =
+      /^ {2}\.\.\.$|: (?:building with|upload(?:ing|ed)|revision 2:|unchanged$|waiting|1 of 1 ready)| is (?:not )?ready/;
+    expect(second?.output.split("\n").filter((line) => !progress.test(line))).toEqual([]);
+    expect(await servers.on("m1", "fleetctl deploy --dry-run guestbook")).toMatch(
+      /guestbook-db: unchanged.*daily backups.*data reboots.*no surge replica/s,
+    );
   });
 
   it("moves a floating address away from a machine that is cordoned or cut off", async () => {

@@ -190,6 +190,18 @@ describe("a project", () => {
   });
 });
 
+it("gives advice once, from any directory, and all of it in a dry run", async () => {
+  const define = (fleet: string) => `${UNIT}[X-Fleet]\nReplicas=0\n${fleet}\n`;
+  const ADVICE = "blog: Alias= has no effect";
+  await write({ "blog.service": define("Alias=journal") });
+  expect(await fleetctl("deploy --dry-run blog.service")).toContain(ADVICE);
+  expect(await fleetctl("deploy blog.service")).toContain(ADVICE);
+  await write({ "clone/blog.service": define("Alias=diary") });
+  expect(await fleetctl("deploy clone/blog.service")).not.toContain(ADVICE);
+  expect(await fleetctl("deploy --dry-run clone/blog.service")).toContain(`blog: unchanged\n${ADVICE}`);
+  expect(await fleetctl("destroy blog")).toMatch(/^0: /);
+});
+
 describe("a .container file", () => {
   const read = async (path: string) =>
     (

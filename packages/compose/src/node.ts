@@ -106,8 +106,14 @@ export class Node {
     this.origin.report.refuse(this.origin, `${this.origin.key} ${text}`);
   }
 
+  /** Gives advice, which a deploy shows only once. */
   warn(text: string): undefined {
     this.origin.report.warn(this.origin, `${this.origin.key} ${text}`);
+  }
+
+  /** Warns in every deploy that the value may let strangers in, or lose data. An edit must be able to end that. */
+  warnOfRisk(text: string): undefined {
+    this.origin.report.warnOfRisk(this.origin, `${this.origin.key} ${text}`);
   }
 
   refuseUnread(): void {

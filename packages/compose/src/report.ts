@@ -14,6 +14,8 @@ export class ComposeError extends CoreError<"ERR_COMPOSE"> {
 export class Report {
   readonly errors = new Set<string>();
   readonly warnings = new Set<string>();
+  /** The warnings that the files may let strangers in, or lose data. Every deploy repeats them. */
+  readonly risks = new Set<string>();
   /** The keys that are left out without harm, by their warnings. */
   readonly #omissions = new Map<string, string>();
 
@@ -32,6 +34,12 @@ export class Report {
 
   warn({ path, line }: Place, text: string): undefined {
     this.warnings.add(`${path}:${line}: ${text}`);
+  }
+
+  warnOfRisk({ path, line }: Place, text: string): undefined {
+    const warning = `${path}:${line}: ${text}`;
+    this.warnings.add(warning);
+    this.risks.add(warning);
   }
 
   /** Warns of a key whose omission changes neither access nor data. */

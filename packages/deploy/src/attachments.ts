@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, posix } from "node:path";
+import { basename, dirname, isAbsolute, join, posix, relative } from "node:path";
 import { decodeText } from "@keelson/cli";
+import { useSlashes } from "@keelson/compose/paths";
 import { type Entry, formatPosition, type Position } from "@keelson/quadlet/internal";
 import {
   CONTENT_BYTES_MAX,
@@ -65,12 +66,12 @@ export class Attachments {
     return { owner: chooseDirectoryOwner(found, this.#user), mode: mode.toString(8) };
   }
 
-  /** Returns a symbolic link in a directory that has been sent, if it has any. */
+  /** Returns a symbolic link in a directory that has been sent, if it has any, as a path that begins with `path`. */
   findLink(path: string): string | undefined {
     const link = readdirSync(this.locate(path), { recursive: true, withFileTypes: true }).find((one) =>
       one.isSymbolicLink(),
     );
-    return link && join(link.parentPath, link.name);
+    return link && posix.join(path, useSlashes(relative(this.locate(path), link.parentPath)), link.name);
   }
 
   /** Returns the path of a file beside the unit file. */

@@ -1,8 +1,9 @@
 import { VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { formatPosition } from "@keelson/quadlet/internal";
-import type { PushedImageEntity } from "@keelson/services/client";
+import type { PushedImageEntity, ServiceEntity } from "@keelson/services/client";
 import { ADDRESS_VARIABLE, type Definition, SYNTAX, serviceName } from "@keelson/services/definition";
 import { CoreError } from "@keelson/types";
+import { findGivenAdvice, listAdviceIds } from "./advice.ts";
 import { Attachments, attachServiceFiles } from "./attachments.ts";
 import { attachExtras, attachMounts, attachVariables } from "./container-files.ts";
 import { joinProject } from "./container-network.ts";
@@ -26,9 +27,13 @@ import { checkVolumeKeys } from "./volume-keys.ts";
 const PORT_ASSIGNMENT = "PORT=${PORT}";
 
 export interface ReadOptions
-  extends Pick<ImagesOptions, "image" | "isResolving" | "existing" | "pusher" | "isBuilding" | "findRunning"> {
+  extends Pick<ImagesOptions, "image" | "isResolving" | "pusher" | "isBuilding" | "findRunning"> {
+  /** The cluster's services. */
+  readonly existing: readonly (ImagesOptions["existing"][number] & Pick<ServiceEntity, "givenAdvice">)[];
   /** The services of a Compose project. */
   readonly composeSpecs?: readonly ServiceSpec[];
+  /** A dry run also shows the advice that earlier deploys have given. */
+  readonly isDryRun?: boolean;
 }
 
 /** What the files of one deploy share. */
@@ -77,23 +82,27 @@ export async function readDefinitions(
     writers: new Map(),
     needed: [],
   };
+  const report = () => {
+    const advised = heads.map(({ name, spec }) => ({ name, warnings: spec.warnings }));
+    reportProblems(host, specs, options.isDryRun ? undefined : findGivenAdvice(advised, options.existing));
+  };
   // A build takes minutes, so what is already known to be wrong is reported first.
   const isSlow = options.findRunning !== undefined || specs.some(({ extras }) => extras.build !== undefined);
-  if (isSlow && specs.some(({ errors }) => errors.length > 0)) reportProblems(host, specs);
+  if (isSlow && specs.some(({ errors }) => errors.length > 0)) report();
   await images.provide(heads.map(({ spec, keys }) => ({ spec, project: keys.runtime.project })));
   const defined = new Map<Definition, ServiceSpec>();
   for (const { spec, keys, name } of heads) {
     try {
       const definition = await define(spec, name, keys, batch);
       checkVolumeKeys(spec, definition);
-      defined.set(definition, spec);
+      defined.set({ ...definition, advice: listAdviceIds(spec.warnings) }, spec);
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
       const hasPosition = error instanceof DeployError || error.details["file"] !== undefined;
       spec.errors.push(hasPosition ? error.message : `${spec.origin}: ${error.message}`);
     }
   }
-  reportProblems(host, specs);
+  report();
   if (options.image !== undefined && !images.isReplaced)
     throw new DeployError(`no file has an image of the repository of --image ${options.image}`);
   const definitions = startBackendsFirst(defined, options.existing);

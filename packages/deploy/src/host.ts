@@ -18,13 +18,20 @@ export class DeployError extends CoreError<"ERR_DEPLOY"> {
   readonly code = "ERR_DEPLOY";
 }
 
-type Problems = Readonly<Record<"warnings" | "errors", Iterable<string>>>;
+type Problems = Readonly<Record<"warnings" | "risks" | "errors", Iterable<string>>>;
 
-/** Shows the warnings of some files in the order of their lines. @throws DeployError with all their errors */
-export function reportProblems(host: DeployHost, files: readonly Problems[]): void {
+/**
+ * Shows the warnings of some files in the order of their lines, except for the advice that was already `given`. Risks
+ * come last, where they are not overlooked.
+ *
+ * @throws DeployError with all their errors
+ */
+export function reportProblems(host: DeployHost, files: readonly Problems[], given?: ReadonlySet<string>): void {
   const collect = (kind: keyof Problems) =>
     [...new Set(files.flatMap((file) => [...file[kind]]))].sort(new Intl.Collator("en", { numeric: true }).compare);
-  for (const warning of collect("warnings")) host.warn(warning);
+  const risks = collect("risks");
+  const advice = collect("warnings").filter((warning) => !risks.includes(warning) && !given?.has(warning));
+  for (const warning of [...advice, ...risks]) host.warn(warning);
   const errors = collect("errors");
   if (errors.length > 0) throw new DeployError(errors.join("\n"));
 }

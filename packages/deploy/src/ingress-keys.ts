@@ -33,7 +33,7 @@ function readScoped<Item>(expected: string, parser: Parser<Item>): Reader<(Item 
 function warnIfEmptied<T>(key: string, read: Reader<T>): Reader<T> {
   return (spec, entries) => {
     const reset = spec.entries(FLEET_SECTION, key).findLast(({ value }) => value === "");
-    if (reset !== undefined && entries.length === 0) spec.warn(reset, "is empty, so it keeps nobody out");
+    if (reset !== undefined && entries.length === 0) spec.warnOfRisk(reset, "is empty, so it keeps nobody out");
     return read(spec, entries);
   };
 }

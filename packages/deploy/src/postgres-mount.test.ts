@@ -11,7 +11,7 @@ async function check(keys: string, dataDirectory = "/var/lib/postgresql/18/docke
   const project = loadProject({ stat, readText: () => text, env: {} }, { paths: ["compose.yaml"], name: "shop" });
   const specs = await readComposeSpecs(project, async () => []);
   for (const spec of specs) checkPostgresMount(spec, { volumes: [], user: "", dataDirectory });
-  return { errors: specs.flatMap(({ errors }) => errors), warnings: specs.flatMap(({ warnings }) => warnings) };
+  return { errors: specs.flatMap(({ errors }) => errors), warnings: specs.flatMap(({ risks }) => risks) };
 }
 
 it.each([

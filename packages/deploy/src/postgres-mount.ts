@@ -49,7 +49,7 @@ export function checkPostgresMount(spec: ServiceSpec, imageConfig: Definition["i
   if (isServer === true) spec.refuseAt(mount, `${problem}: ${remedy}`);
   // An unknown entrypoint may set PGDATA, or start no server at all.
   if (isServer === undefined)
-    spec.warnings.push(
+    spec.risks.push(
       `${formatPosition(mount)}: ${problem}. If the entrypoint starts the server without setting PGDATA, ${remedy}`,
     );
 }

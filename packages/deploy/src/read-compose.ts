@@ -107,7 +107,10 @@ async function translate(
   });
 }
 
-/** Returns the specifications of a project's services. The first one carries the problems of the whole project. By default, the cluster has all `features`. */
+/**
+ * Returns the specifications of a project's services. The first one carries the errors of the whole project, and each
+ * one its warnings. By default, the cluster has all `features`.
+ */
 export async function readComposeSpecs(
   project: Project,
   listMachines: ListMachines,
@@ -126,7 +129,11 @@ export async function readComposeSpecs(
       }),
   );
   specs[0]?.errors.push(...project.report.errors);
-  specs[0]?.warnings.push(...project.report.summary);
+  const { summary, risks } = project.report;
+  for (const spec of specs) {
+    spec.warnings.push(...summary);
+    spec.risks.push(...risks);
+  }
   return specs;
 }
 

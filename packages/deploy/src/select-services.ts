@@ -38,10 +38,7 @@ export function selectServices(
     }
   }
   const selected = specs.filter((spec) => chosen.has(spec));
-  // The first specification carries the problems of the whole project.
-  if (specs[0] !== undefined && !chosen.has(specs[0])) {
-    selected[0]?.errors.push(...specs[0].errors);
-    selected[0]?.warnings.push(...specs[0].warnings);
-  }
+  // The first specification carries the errors of the whole project.
+  if (specs[0] !== undefined && !chosen.has(specs[0])) selected[0]?.errors.push(...specs[0].errors);
   return selected;
 }

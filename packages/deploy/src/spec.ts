@@ -59,7 +59,10 @@ export class ServiceSpec {
   readonly extras: Extras;
   /** Problems are collected, so that the user sees all of them at once. */
   readonly errors: string[] = [];
+  /** Advice, which a deploy shows only once. */
   readonly warnings: string[] = [];
+  /** Warnings that the files may let strangers in, or lose data. Every deploy shows them. */
+  readonly risks: string[] = [];
   /** The positions that the server needs for its own messages. See `Definition.places`. */
   readonly places: Record<string, string>;
   readonly #position: Position;
@@ -156,5 +159,9 @@ export class ServiceSpec {
 
   warn(entry: Entry, text: string): void {
     this.warnings.push(`${formatPosition(entry)}: ${entry.key}=${entry.value} ${text}`);
+  }
+
+  warnOfRisk(entry: Entry, text: string): void {
+    this.risks.push(`${formatPosition(entry)}: ${entry.key}=${entry.value} ${text}`);
   }
 }

@@ -24,7 +24,7 @@ async function define(home: TempDir, keys: object, archives?: string[], rest = {
     isResolving: false,
   });
   return {
-    text: JSON.stringify(definitions),
+    text: JSON.stringify(definitions.map((one) => ({ ...one, advice: undefined }))),
     images: definitions[0]?.runtime.archives?.map(({ image }) => image),
     uploads,
   };

@@ -43,7 +43,8 @@ it.each(RELEASES)("makes the same definitions as release %s", async (release) =>
   });
   const recorded = (await readRecorded(release, "definitions.jsonl")).trim().split("\n");
   // Release 0.4.0 lacks `afterStart` and `entrypointWords`, and 0.5.0 lacks `runtime.compose`. None of them is part of a revision's hash.
-  const ignored = release === "0.4.0" ? { entrypointWords: undefined } : {};
+  // Neither is `advice`, which all of them lack.
+  const ignored = { advice: undefined, ...(release === "0.4.0" ? { entrypointWords: undefined } : {}) };
   const ignoredRuntime = ["0.4.0", "0.5.0"].includes(release) ? { compose: undefined } : {};
   expect(definitions.map((one) => ({ ...one, ...ignored, runtime: { ...one.runtime, ...ignoredRuntime } }))).toEqual(
     recorded.map((line) => ({ afterStart: [], ...JSON.parse(line) })),

@@ -34,6 +34,7 @@ export {
   explainUnpinned,
   readUnitSettings,
 } from "./backups/core/unit-settings.ts";
+export { identifyAdvice } from "./core/advice-id.ts";
 export { requirementsOf } from "./core/proposal.ts";
 export { explainUnit } from "./credentials/core/unit.ts";
 export { isData, listMachinePaths, listUnnamedTargets, listVolumes, nameVolume, overlap } from "./data/core/volumes.ts";

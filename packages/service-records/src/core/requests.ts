@@ -61,6 +61,8 @@ export const Definition = z.object({
   adopted: list(z.object({ index: z.int().min(1).max(REPLICAS_MAX), paths: list(z.string().max(4_096)) })).optional(),
   /** Whether it is a job for one command, which the cluster removes after its run. */
   isOneOff: z.boolean().optional(),
+  /** The ids of the client's advice about its files, which the user has now seen. Missing in 0.6.0. */
+  advice: list(z.string().max(16)).optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */
   places: z.record(z.string(), z.string()),
 });

@@ -247,6 +247,8 @@ export const ServiceRecord = z.object({
   ways: Ways.optional(),
   /** Who could reach it when a command began to replace or destroy its code. Nobody else can until that is gone. */
   admitted: z.array(GuardedPlace).optional(),
+  /** The ids of the advice that deploys have shown, and that still applied at the last one. Missing in 0.6.0. */
+  givenAdvice: z.array(z.string()).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

@@ -40,6 +40,8 @@ export interface Proposal {
   readonly home?: string;
   /** See `Definition.adopted`. */
   readonly adopted?: Definition["adopted"];
+  /** See `Definition.advice`. */
+  readonly advice?: Definition["advice"];
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;
   /** See `HistoryEntry.code`. Set if it is a stored revision. */
@@ -60,6 +62,8 @@ export interface Change {
   /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
   readonly kind: "unchanged" | "underway" | "settings" | "revision";
   readonly cause: string;
+  /** The advice that a deploy gives for the first time. */
+  readonly newAdvice?: readonly string[];
 }
 
 /** Returns an error that begins with the place of a setting, such as `Host=shop.example`, or without one with the file. */

@@ -109,6 +109,7 @@ export function createDescriber(
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       access: wanted.settings.hosts.length === 0 ? undefined : listAccess(rules, [name]),
       amendments: describeNotes(record, all, rules),
+      givenAdvice: phase === "destroying" ? undefined : record.givenAdvice,
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
       problems,

@@ -2,13 +2,13 @@
 import type { Draft, Parts } from "@keelson/service-records";
 import { readRevision } from "@keelson/service-records";
 import type { ChangeEntity, ChangesEntity } from "../api/entities.ts";
-import { describeProtection } from "../backups/core/deploys.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
-import { describeData } from "../data/core/notes.ts";
+import { describeDataRisks } from "../data/core/notes.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import type { Admitted } from "../gate/gate.ts";
 import { findMachineZone } from "../jobs/machine-zones.ts";
 import { listNetworkWarnings } from "../traffic/core/network.ts";
+import { type ClusterKind, listAdvice, selectNewAdvice } from "./core/advice.ts";
 import { describeAtomicity, describeEffect, listDifferences } from "./core/effects.ts";
 import type { Circumstances, Plan, PlannedChange } from "./core/plan.ts";
 
@@ -23,6 +23,11 @@ export async function readCircumstances(
   const current = await readCurrentFiles(registry.store, view, names);
   return { current, nowMs: clock.wallMs(), findZone: findMachineZone };
 }
+
+export const describeCluster = ({ isEmbedded, membership }: Parts): ClusterKind => ({
+  isEmbedded,
+  hasMtls: membership() !== undefined,
+});
 
 /** Commits one transaction. `plan` runs again when the cluster has changed meanwhile. */
 export function commit<T extends Admitted>(
@@ -41,7 +46,7 @@ export function commit<T extends Admitted>(
   });
 }
 
-/** Returns the answer to a command. `showsEffects` adds what a dry run says. */
+/** Returns the answer to a command. `showsEffects` adds what a dry run says, which includes all advice. */
 export async function describeResult(
   parts: Parts,
   { changes, displaced, deployments, access, warnings }: Plan,
@@ -49,9 +54,11 @@ export async function describeResult(
 ): Promise<ChangesEntity> {
   const { view, isEmbedded } = parts;
   const entities: ChangeEntity[] = [];
+  const risks: string[] = [];
   for (const change of changes) {
+    if (showsEffects || change.kind !== "unchanged") risks.push(...describeDataRisks(change.proposal));
     const plan = showsEffects ? await describePlan(parts, change) : undefined;
-    entities.push({ ...changeEntity(parts, change, isAtomic), plan });
+    entities.push({ ...changeEntity(parts, change, { isAtomic, showsEffects }), plan });
   }
   const ofCluster = isEmbedded ? [] : [...keyWarnings(view), ...listNetworkWarnings(view)];
   return {
@@ -59,7 +66,7 @@ export async function describeResult(
     displaced: [...displaced],
     deployments: [...deployments],
     access: [...access],
-    warnings: [...ofCluster, ...warnings],
+    warnings: [...ofCluster, ...warnings, ...risks],
   };
 }
 
@@ -89,31 +96,20 @@ async function describePlan({ view, registry }: Parts, change: PlannedChange): P
   ].flat();
 }
 
-function changeEntity({ view, isEmbedded, membership }: Parts, change: PlannedChange, isAtomic: boolean): ChangeEntity {
-  const { kind, cause, record, proposal } = change;
-  const { name, generation, wanted, good, takeover } = record;
-  const { runtime, settings, noSurge } = wanted;
-  const unsupported = {
-    "Listen=": settings.listeners.length > 0,
-    "Certificate=": settings.certificate !== undefined,
-    "Alias=": settings.aliases.length > 0,
-    "AllowFrom=": settings.allowFrom.length > 0,
-    "a Port= other than the first with /http":
-      runtime.ports.length > (runtime.ports.some(({ isHttp }) => isHttp) ? 1 : 0),
-  };
-  const notes = [
-    ...describeData(view, proposal),
-    ...(isEmbedded || proposal.places === undefined
-      ? []
-      : describeProtection(view, proposal, membership() !== undefined)),
-    ...(isAtomic ? describeAtomicity(view, change) : []),
-    ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
-    ...(kind === "revision" && good !== undefined && noSurge !== undefined
-      ? [`no surge replica, since ${noSurge}`]
-      : []),
-    ...Object.entries(isEmbedded ? unsupported : {}).flatMap(([key, isUsed]) =>
-      isUsed ? `${key} has no effect without systemd` : [],
-    ),
-  ];
-  return { name, kind, generation, revision: wanted.revision, cause, notes: kind === "unchanged" ? [] : notes };
+function changeEntity(
+  parts: Parts,
+  change: PlannedChange,
+  { isAtomic, showsEffects }: { readonly isAtomic: boolean; readonly showsEffects: boolean },
+): ChangeEntity {
+  const { view } = parts;
+  const { kind, cause, record } = change;
+  const { name, generation, wanted, takeover, givenAdvice } = record;
+  const advice = listAdvice(view, change, describeCluster(parts));
+  // Other commands than a deploy leave out what has been given, and record nothing.
+  const newAdvice = change.newAdvice ?? selectNewAdvice(advice, givenAdvice);
+  const notes = showsEffects ? advice.map(({ text }) => text) : [...newAdvice];
+  if (isAtomic) notes.push(...describeAtomicity(view, change));
+  if (kind !== "unchanged" && takeover.length > 0)
+    notes.push(`takes over ${takeover.map(({ unit }) => unit).join(", ")}`);
+  return { name, kind, generation, revision: wanted.revision, cause, notes };
 }

@@ -10,7 +10,7 @@ import type { ChangesEntity } from "../api/entities.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { certificateProblem } from "../traffic/certificates/certificate.ts";
 import { initializeNetwork, proposeRange } from "../traffic/network-api.ts";
-import { commit, describeResult, drawCommandId, joinResults, readCircumstances } from "./commit.ts";
+import { commit, describeCluster, describeResult, drawCommandId, joinResults, readCircumstances } from "./commit.ts";
 import type { Sender } from "./core/approval.ts";
 import { checkServers } from "./core/checks.ts";
 import { type DeployOptions, planDeploy } from "./core/commands/deploy.ts";
@@ -46,11 +46,12 @@ export async function deploy(
 
   const together = services.map((service) => ({ ...service, dependsOn: service.dependsOn ?? service.after }));
   const command = { id: drawCommandId(parts), isAtomic: isAtomic || undefined };
+  const cluster = describeCluster(parts);
   const plan = async (batch: readonly Definition[], options: Partial<DeployOptions>, drafts: Draft[] | undefined) => {
     const proposals: Proposal[] = [];
     for (const definition of batch) proposals.push(await proposalOf(parts, definition, drafts));
     const at = await readCircumstances(parts, [...services.map(({ name }) => name), ...(given.orphans ?? [])]);
-    return { ...planDeploy(view, proposals, { ...given, together, command, ...options, ...at }), drafts };
+    return { ...planDeploy(view, proposals, { ...given, together, command, cluster, ...options, ...at }), drafts };
   };
   // The ids of files need the cluster key, which neither bad input nor a dry run may create.
   const hasKey = view.single("keyring") !== undefined;

@@ -352,7 +352,7 @@ it("tells a deploy about backups and reboots, and the machine about the service"
   const notes = (file: Partial<SimService>) =>
     describeProtection(sim.view, proposalOf({ ...DATABASE, name: "new", ...file })).join("\n");
   expect(notes({})).toMatch(/^daily backups go to another server; none leaves.*\nit will be down .* Migrate=true/);
-  expect(notes({ name: "db", migrate: true })).toBe("");
+  expect(notes({ name: "db", migrate: true })).toMatch(/^daily backups go to another server.*$/);
   expect(notes({ backup: false, replicas: 3, mounts: { "/data": "rows.%i" } })).toBe("");
   expect(notes({ mounts: {}, declared: [] })).toBe("");
   expect(notes({ isGlobal: true })).toContain("not backed up");

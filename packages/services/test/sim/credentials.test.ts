@@ -61,6 +61,13 @@ it("refuses every conflict that could match another project", async () => {
   await asCredential("shop", define("shop", "web", "%p@* shop-db@*.service"), define("shop", "db"));
 });
 
+it("records the advice of a deploy, and reads it back", async () => {
+  const { asCredential, user } = await start();
+  await asCredential("shop", { ...define("shop", "web"), advice: ["seen"] });
+  const { services } = await user.call("listServices", {}, "", "shop");
+  expect(services.map(({ givenAdvice }) => givenAdvice)).toEqual([["seen"]]);
+});
+
 it("refuses a unit that would start the pod of an earlier revision", async () => {
   const { asCredential, asAdmin } = await start();
   const web = define("shop", "web");

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
-import { describeData } from "../../src/data/core/notes.ts";
+import { describeData, describeDataRisks } from "../../src/data/core/notes.ts";
 import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
 const UNNAMED: SimService = { name: "db", version: 1, replicas: 1, declared: ["/data"] };
@@ -83,9 +83,8 @@ it("reverts a replica that exits on its volume, with a warning about the data", 
   expect(record()).toMatchObject({ phase: "reverted", failure: { data: "changed" } });
 });
 
-it("warns if the image keeps its database outside of the volume", async () => {
-  const { sim } = await start(NAMED);
+it("warns if the image keeps its database outside of the volume", () => {
   const describe = (dataDirectory: string) =>
-    describeData(sim.view, { ...proposalOf(NAMED), imageConfig: { volumes: [], user: "", dataDirectory } });
+    describeDataRisks({ ...proposalOf(NAMED), imageConfig: { volumes: [], user: "", dataDirectory } });
   expect([describe("/data/pg"), describe("/home/pg")]).toEqual([[], [expect.stringContaining("in no volume")]]);
 });

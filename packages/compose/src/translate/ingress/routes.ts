@@ -177,7 +177,7 @@ function addKeys({ host, prefix, out, guard, route }: Place, places: readonly Pl
 /** Warns that the services of some places are published without whatever a proxy that we cannot read may add. */
 export function warnOfUnseenProxy(places: readonly Place[], reason: string): void {
   for (const [out, own] of Map.groupBy(places, (place) => place.out))
-    own[0]?.route.node.warn(
+    own[0]?.route.node.warnOfRisk(
       `PUBLISHES ${own.map(({ host, prefix }) => host + prefix).join(", ")} WITHOUT THE PROXY'S OWN RESTRICTIONS, because ${reason}. If the proxy has passwords or address lists, or is not public, add BasicAuth or AllowIP to the x-fleet of ${out.name}. To confirm the host instead, write Host there`,
     );
 }

@@ -4,7 +4,6 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated, listOpen } from "@keelson/service-records/core";
 import type { DeployBackup, ProjectRestore, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
-import { unnamedVolumeTarget } from "@keelson/unit";
 import { findDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
@@ -147,7 +146,7 @@ function protect(record: ServiceRecord, volumes: readonly VolumeRecord[]): Servi
   return { ...record, protectedBackups: [...protectedBackups, made] };
 }
 
-/** Returns what a user should know about the safety of a service's data. Backups are mentioned only for a new volume. */
+/** Returns what a user should know about the safety of a service's data. */
 export function describeProtection(view: ServiceView, proposal: Proposal, hasMtls = true): string[] {
   const { name, options, settings, runtime } = proposal;
   const unit = replicaUnit(name, 1);
@@ -155,8 +154,6 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
   const hasUnnamed = explainNotKept(proposal) === undefined && listUnnamedTargets(proposal).length > 0;
   if ((paths.length === 0 && !hasUnnamed) || requirementsOf(proposal).isPinned === false) return [];
   if (runtime.isGlobal) return paths.some(isManaged) ? ["the volumes of a global service are not backed up"] : [];
-  const known = view.get("service", name)?.good === undefined ? [] : (view.fleet.pin(unit)?.created ?? []);
-  const isKnown = paths.every((path) => known.includes(path)) && (!hasUnnamed || known.some(unnamedVolumeTarget));
   const state = listVolumes(
     options.filter((option) => option.name === "StateDirectory"),
     unit,
@@ -168,7 +165,7 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
     (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,
   );
   if (skipped.length < paths.length || hasUnnamed) notes.push(describeDestination(view, proposal, hasMtls));
-  return [...(isKnown || settings.backup === false ? [] : notes), ...describeDowntime(view, proposal)];
+  return [...(settings.backup === false ? [] : notes), ...describeDowntime(view, proposal)];
 }
 
 function describeDestination(view: ServiceView, { settings }: Proposal, hasMtls: boolean): string {

@@ -70,6 +70,7 @@ const KEYS: Record<keyof Settings | keyof Runtime, "yes" | "no" | "only its own"
 /** The same for the fields around them. `confineHandlers` refuses none by default, so a new one that is not harmless needs a check there. */
 const FIELDS: Record<keyof Definition, "yes" | "only its own"> = {
   adopted: "yes",
+  advice: "yes",
   after: "only its own",
   afterStart: "only its own",
   dependsOn: "only its own",

@@ -17,7 +17,7 @@ export function explainNotKept(proposal: Proposal): string | undefined {
 
 /** Returns what a user should know about where a deploy puts the data of a service. */
 export function describeData(view: ServiceView, proposal: Proposal): string[] {
-  const { name, options, settings, imageConfig } = proposal;
+  const { name, options, imageConfig } = proposal;
   const reason = explainNotKept(proposal);
   const targets = listUnnamedTargets(proposal);
   const notes = targets.map((target) => {
@@ -28,7 +28,7 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
       `${target} is an unnamed volume, which pins the service to its machine; set Pin=false if it holds no data (in a Compose file, Pin: false in its x-fleet)`
     );
   });
-  const [first = [], second = []] = [1, 2].map((index) => listVolumes(options, replicaUnit(name, index)));
+  const first = listVolumes(options, replicaUnit(name, 1));
   for (const { path } of listStoredVolumes(view, name)) {
     const target = unnamedVolumeTarget(path) ?? "";
     if (
@@ -38,22 +38,30 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
     )
       notes.push(`the data at ${target} is in ${path}, not in the named volume above it`);
   }
+  return [...notes, ...describeMachinePaths(view, proposal)];
+}
+
+/** Returns warnings about data that a service will lose or damage. Unlike advice, each change of it repeats them. */
+export function describeDataRisks({ name, options, settings, imageConfig }: Proposal): string[] {
+  const first = listVolumes(options, replicaUnit(name, 1));
+  const second = listVolumes(options, replicaUnit(name, 2));
+  const risks: string[] = [];
   for (const { path, target = "", isWritable } of settings.replicas > 1 ? first : [])
     if (
       isWritable &&
       second.some((one) => one.path === path) &&
       imageConfig?.volumes.some((one) => overlap(one, target))
     )
-      notes.push(`all ${settings.replicas} replicas write to ${path}, which would corrupt a database`);
+      risks.push(`all ${settings.replicas} replicas of ${name} write to ${path}, which would corrupt a database`);
   // Some images that derive from PostgreSQL's keep the database at a path of their own, and declare no volume there.
   const { dataDirectory, volumes = [] } = imageConfig ?? {};
   const kept = [...volumes, ...first.flatMap(({ target }) => target ?? [])];
   const isOverridden = options.some(({ value }) => value.includes("PGDATA"));
   if (dataDirectory && first.length > 0 && !isOverridden && !kept.some((path) => isWithin(dataDirectory, path)))
-    notes.push(
-      `the image keeps its database in ${dataDirectory}, which is in no volume and is lost at every deploy: mount the volume there`,
+    risks.push(
+      `the image of ${name} keeps its database in ${dataDirectory}, which is in no volume and is lost at every deploy: mount the volume there`,
     );
-  return [...notes, ...describeMachinePaths(view, proposal)];
+  return risks;
 }
 
 /** A prepared directory cannot always be found, and the service could then start with an empty one. See `pinHomes`. */

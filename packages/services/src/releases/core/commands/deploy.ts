@@ -5,6 +5,7 @@ import { type Change, type Proposal, refusal } from "../../../core/proposal.ts";
 import { findEntry } from "../../../core/revisions.ts";
 import { adoptAmendments, amendBoth } from "../../../gate/amendments.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
+import { type ClusterKind, giveAdvice } from "../advice.ts";
 import { recordApproval, type Sender } from "../approval.ts";
 import { listChangedSettings } from "../causes.ts";
 import { checkRange, refuseOneOff } from "../checks.ts";
@@ -20,6 +21,8 @@ export interface DeployOptions extends Circumstances, Omit<Consent, "isForced">,
   readonly command?: Command;
   /** Set for a deploy of files. */
   readonly sender?: Sender;
+  /** Set if a user reads the answer, and so gets advice. */
+  readonly cluster?: ClusterKind;
   readonly mayRevert?: boolean;
   readonly range?: string;
 }
@@ -48,7 +51,7 @@ function checkDistinct(proposals: readonly Proposal[]): void {
 function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): Change {
   const { next } = edit;
   const { name } = proposal;
-  const { range, mayRevert = true, sender } = options;
+  const { range, mayRevert = true, sender, cluster } = options;
   const old = next.find(name) ?? findPruned(next.view, proposal);
   if (old?.isOneOff === true) return repeatOneOff(next, proposal);
   createIfMissing(next, proposal, range);
@@ -59,7 +62,7 @@ function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): 
   if (isAdopted) next.put(amendBoth(next.get(name), adoptAmendments));
   const approved = recordApproval(next.get(name), { ...proposal, old, sender });
   if (approved !== next.get(name)) next.put(approved);
-  return change;
+  return cluster === undefined ? change : { ...change, newAdvice: giveAdvice(next, change, cluster) };
 }
 
 /** The client may repeat its request. Any other change could run the command a second time. */
