@@ -68,3 +68,11 @@ it("shows a risk after the advice, and in every deploy", async () => {
   expect(await deploy(text)).toEqual([UNPUBLISHED, risk]);
   expect(await deploy(text)).toEqual([risk]);
 });
+
+it("does not promise updates to a writable directory that is copied only once", async () => {
+  const deploy = createDeployer();
+  expect(await deploy(describeProject("    volumes: [./data:/data]\n"), { bytes: 1_500_000 })).toEqual([
+    expect.stringContaining("later deploys do not update it"),
+    expect.stringContaining("if it is below 1 MiB, later deploys update"),
+  ]);
+});

@@ -82,7 +82,7 @@ function copyDirectory(mount: Mount, copied: readonly Mount[]): void {
   node.warn(
     statSource(mount) === undefined
       ? `creates ${source} as ${onMachine(source)} on a machine, which pins the service; its files do not appear in your directory`
-      : `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed; if the container only reads them, add :ro`,
+      : `copies ${source} to ${onMachine(source)}, which pins the service; if it is below 1 MiB, later deploys update the files that the container has not changed; if the container only reads them, add :ro`,
   );
   addMount(mount, literal(onMachine(source)));
 }
