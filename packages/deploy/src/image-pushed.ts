@@ -61,7 +61,7 @@ export class PushedImages {
     this.#compared.add(pushed);
     const localId = await this.#pusher?.identifyLocal(name);
     if (localId === undefined || localId === pushed.dockerId) return;
-    spec.warnings.push(
+    spec.risks.push(
       `${spec.origin}: ${name} stays the image that was taken over from Docker, although this computer has another one of that name. To use that one, run fleetctl image push -p ${pushed.project} ${name} and deploy again`,
     );
   }
@@ -70,7 +70,7 @@ export class PushedImages {
 /** This includes the images of a takeover by 0.6.0, whose records look like those of `fleetctl image push`. */
 function warnUnpulled(spec: ServiceSpec, { project, name }: PushedImageEntity): void {
   const flag = project === DEFAULT_PROJECT ? "" : `-p ${project} `;
-  spec.warnings.push(
+  spec.risks.push(
     `${spec.origin}: ${name} is not pulled despite pull_policy, because an image of that name was pushed into the cluster. To use the registry's, run fleetctl image rm ${flag}${name} and deploy again`,
   );
 }

@@ -40,14 +40,17 @@ async function deploy(services: string, { pushed = TAKEN_OVER, localId, ...optio
     warn: (message: string) => void warnings.push(message),
     signal: new AbortController().signal,
   };
+  const composeSpecs = await readComposeSpecs(project, async () => []);
   const { definitions, superseded } = await readDefinitions(host, [], {
-    composeSpecs: await readComposeSpecs(project, async () => []),
+    composeSpecs,
     existing: [],
     image: undefined,
     isResolving: true,
     pusher: { find: async () => pushed, build: async () => imageOf("built"), identifyLocal: async () => localId },
     ...options,
   });
+  // Each deploy must say that it keeps an image, so that is no advice.
+  expect(composeSpecs.flatMap((spec) => spec.warnings).join()).not.toContain("fleetctl image");
   const sources = definitions.map(({ image }) => image?.split(".")[0]);
   return { sources, superseded, warnings: warnings.filter((one) => one.includes("fleetctl image")) };
 }

@@ -61,7 +61,7 @@ export class ServiceSpec {
   readonly errors: string[] = [];
   /** Advice, which a deploy shows only once. */
   readonly warnings: string[] = [];
-  /** Warnings that the files may let strangers in, or lose data. Every deploy shows them. */
+  /** Warnings that the service may let strangers in, lose data, or miss a new image. Every deploy shows them. */
   readonly risks: string[] = [];
   /** The positions that the server needs for its own messages. See `Definition.places`. */
   readonly places: Record<string, string>;
