@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import { escapePattern } from "../core/paths.ts";
 import { DisturbedError } from "./freezer.ts";
 import { type Baseline, isUnchanged, type Listing, listFiles } from "./listing.ts";
+import { runTool } from "./tools.ts";
 import type { Remote, View } from "./view.ts";
 
 const FLAGS = [
@@ -41,6 +42,9 @@ export interface Destination {
 
 /** Copies a volume that is in use. {@link copyChanges} corrects whatever this pass gets wrong. */
 export async function preCopy(view: View, to: Destination, listing: Listing, signal: AbortSignal): Promise<void> {
+  // A mapped page sets the ctime only when it goes from clean to dirty, so no page may stay dirty from before the listing.
+  const sync = ["sync", "--file-system", "--", ...view.mounts] as const;
+  await runTool(view.remote?.wrap(sync) ?? sync, signal);
   // With --sparse, rsync writes in small pieces, which is much slower.
   await runRsync(view, to, listing.hasSparseFiles ? ["--sparse"] : [], signal, { tolerated: PARTIAL });
 }

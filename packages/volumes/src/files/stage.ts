@@ -134,11 +134,8 @@ async function stage(sources: readonly Source[], freezer: Freezer, work: Work): 
   }
   // write(2) sets the ctime when it begins, so the writes that are under way must end before the pre-copy reads.
   if (listings.size > 0) await freezer.pause(async () => {});
-  // A mapped page sets the ctime only when it goes from clean to dirty. Reflinks, too, are quicker without dirty pages.
-  await syncFileSystems(
-    sources.flatMap(({ view }) => view.mounts),
-    signal,
-  );
+  // Reflinks are quicker without dirty pages.
+  for (const { view } of sources.filter((source) => !listings.has(source))) await syncFileSystems(view.mounts, signal);
   for (const [{ view, staging }, listing] of listings) {
     const onBytes = (doneBytes: number) => report({ activity: "copying", doneBytes, totalBytes: listing.sizeBytes });
     await whileRoom(staging, signal, (limited) =>

@@ -32,7 +32,7 @@ export const TRANSFER_TASKS: TaskHandlers<"send" | "finish-send"> = {
       const view = await openView(stack, volume, work.runtimeDirectory);
       sources.push({ volume, view, listing: await listFiles(view, signal) });
     }
-    // As for a consistent copy, the pause and the sync make sure that every later write changes a ctime.
+    // As for a consistent copy, the pause and the sync of preCopy make sure that every later write changes a ctime.
     const isSettled = await settleWrites(
       new Freezer(
         users.map(({ unit }) => unit),
@@ -40,7 +40,6 @@ export const TRANSFER_TASKS: TaskHandlers<"send" | "finish-send"> = {
       ),
     );
     for (const { volume, view, listing } of sources) {
-      await syncFileSystems(view.mounts, signal);
       await preCopy(view, makeDestination(volume, targetId, work, listing.sizeBytes), listing, signal);
       await requestStep({ volume, step: "sync" }, targetId, work);
       if (isSettled) await replaceFile(findRecords(volume, work).baseline, new Uint8Array(listing.baseline.buffer));
