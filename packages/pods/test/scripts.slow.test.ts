@@ -54,6 +54,17 @@ it.skipIf(!isRoot)("rt-create delivers files to a directory that the first deplo
   expect(await shell(work.path, script)).toBe("scan\n");
 });
 
+it.skipIf(!isRoot)("rt-create neither deletes nor adds nor changes a file that came from Docker", async () => {
+  await using work = await tempDir("takeover");
+  const script = `p=/var/lib/rkt/projects/shop; mkdir -p /run/sent /var/lib/rkt/takeovers; echo old >/run/sent/photo
+    send() { for d in uploads uploads/in; do $S/rt-create directory $p/$d 0:0 /run/sent; done
+      $S/rt-create file $p/db 0:0 644 /run/sent/$1; }
+    send photo; echo "{\\"paths\\": [\\"$p/uploads\\", \\"$p/db\\"]}" >/var/lib/rkt/takeovers/shop.json
+    rm /run/sent/photo; echo new >/run/sent/job; send job; cd $p; grep -r . | sort
+    $S/rt-create existing $p/db; $S/rt-create existing $p/gone 2>/dev/null || echo refused`;
+  expect(await shell(work.path, script)).toBe("db:old\nuploads/in/photo:old\nuploads/photo:old\nrefused\n");
+});
+
 it.skipIf(!isRoot)("rt-create follows a later chown or chmod, unless the directory has been written to", async () => {
   await using work = await tempDir("access");
   const script = `mkdir /run/sent; echo a >/run/sent/a; p=/var/lib/rkt/projects/shop

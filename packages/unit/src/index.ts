@@ -1,4 +1,4 @@
-export { runtimeArguments, type StartCommand, startCommands } from "./container-commands.ts";
+export { publishedPorts, runtimeArguments, type StartCommand, startCommands } from "./container-commands.ts";
 export {
   formatUnit,
   parseUnit,

@@ -17,6 +17,8 @@ it.each([
   [prepare("kind=host,source=/run/fleet.sock"), undefined],
   [prepare("kind=host,source=%t/app"), undefined],
   [prepare("kind=empty"), undefined],
+  ['ExecStartPre=/usr/lib/rkt/rt-create existing "/srv/my site/100%%"', ["/srv/my site/100%"]],
+  ["ExecStartPre=/usr/lib/rkt/rt-create directory /srv/my-videos 0:0", undefined],
   ["ExecStart=/usr/bin/rkt run --volume data,kind=host,source=%S/pg \\\n  a.b/c", ["/var/lib/pg"]],
   [
     "ExecStart=-/usr/bin/docker run -v pg:/data -v /etc/x:/x:ro -v /anonymous --volume=/srv/%H:/y:Z c",

@@ -40,7 +40,7 @@ export function serviceVolumes(options: readonly UnitOption[], unit: UnitNameInf
       if (name === "StateDirectory") {
         const names = splitWords(unfoldValue(value)).map(({ text }) => `${STATE_DIRECTORY}/${text.split(":")[0]}`);
         state = names.length === 0 ? [] : [...state, ...names];
-      } else if (/^ExecStart(?:Pre)?$/.test(name) && /-v|--mount/.test(value)) {
+      } else if (/^ExecStart(?:Pre)?$/.test(name) && /-v|--mount|rt-create existing /.test(value)) {
         mounted.push(...parseExec(unfoldValue(value)).map(withoutEnv).flatMap(containerVolumes));
       } else if (name === "ExecStop" && value.includes("umount")) {
         for (const { program, args } of parseExec(unfoldValue(value)).map(withoutEnv))
@@ -85,6 +85,8 @@ function cleanPath(path: string, unit: UnitNameInfo | undefined): string {
 }
 
 function containerVolumes(command: StartCommand): string[] {
+  // What came from Docker exists on one machine only, so even its readers need that machine.
+  if (command.program === "rt-create") return command.args[0] === "existing" ? command.args.slice(1) : [];
   // The service of a `.container` file passes the arguments of `rkt run` to rt-prepare.
   const isPrepared = command.program === "rt-prepare";
   const program = isPrepared ? "rkt" : command.program;
