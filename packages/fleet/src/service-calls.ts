@@ -60,6 +60,8 @@ export const SERVICE_CALLS = {
   listReleases: define("GET", "/projects/:name/releases", "status", "Empty", "ReleasesEntity", {
     ifNoServices: { releases: [] },
   }),
+  getOrigin: define("GET", "/projects/:name/origin", "status", "Empty", "OriginEntity", { ifNoServices: {} }),
+  setOrigin: define("PUT", "/projects/:name/origin", "unit-write", "OriginEntity", "NoContent"),
   traffic: define("GET", "/traffic", "status", "TrafficQuery", "TrafficEntity", { isPerMachine: true }),
   getHistory: define("GET", "/history", "status", "HistoryQuery", "HistoryEntity", { isPerMachine: true }),
   getStats: define("GET", "/stats", "status", "StatsQuery", "StatsEntity", { isPerMachine: true }),

@@ -32,6 +32,7 @@ export const PROJECT_SERVICE_CALLS = {
   startProject: "project",
   restartProject: "project",
   listReleases: "project",
+  getOrigin: "project",
   getHistory: "query",
   getStats: "query",
   listSecrets: "handler",

@@ -55,6 +55,7 @@ export const FEATURES = {
   stoppedServices: onMachines("0.6.0", "stopping a service"),
   nearestAccess: onMachines("0.6.0", "an access list that a path inherits or replaces"),
   oldCopies: onMachines("0.7.0", "choosing an old copy"),
+  dockerOrigins: onMachines("0.7.0", "a takeover from Docker"),
   pitrScript: onMachines("0.7.0", "mounting the pitr.sh that comes with Keelson"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;

@@ -1,2 +1,3 @@
 // The pure part.
+export { judgeAdmission } from "./firewall/admission.ts";
 export { listIrreplaceableImages } from "./kept-images.ts";

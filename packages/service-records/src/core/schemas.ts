@@ -7,6 +7,7 @@ import { EjectionRecord, ResponseReport } from "./error-rates.ts";
 import { ExposureRecord } from "./exposure.ts";
 import { ImageReport } from "./images.ts";
 import { Ledger, NotificationSettings } from "./notifications.ts";
+import { DockerOrigin } from "./origin.ts";
 import { DeploymentRecord, ReleaseRecord, SavedRelease } from "./releases.ts";
 import { ImageConfig, ServiceRecord } from "./service.ts";
 import { contentId, list, name, port, recipient, subnet } from "./syntax.ts";
@@ -34,6 +35,8 @@ export const COLLECTIONS = {
   /** By service: its last record before `--prune` destroyed it. Its revisions stay for as long as a release lists it. */
   pruned: ServiceRecord,
   exposure: ExposureRecord,
+  /** By project. */
+  origin: DockerOrigin,
   /** By service, also after it is destroyed: the project that its name belongs to. See confinement/owners.ts. */
   owner: z.object({
     project: name,

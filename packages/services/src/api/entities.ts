@@ -181,6 +181,10 @@ export const ReleaseEntity = z.object({
 });
 export type ReleaseEntity = z.infer<typeof ReleaseEntity>;
 
+/** Without `origin`, the project does not come from Docker. */
+export const OriginEntity = z.object({ origin: COLLECTIONS.origin.optional() });
+export type OriginEntity = z.infer<typeof OriginEntity>;
+
 export const ReleasesEntity = z.object({ releases: list(ReleaseEntity) });
 
 const RevisionEntity = z.object({

@@ -1,5 +1,6 @@
 // The calls that list, deploy and change services. They need only etcd and the cluster key, so the simulator makes them too.
 import type { Parts } from "@keelson/service-records";
+import { requireFeature } from "@keelson/service-records/core";
 import type { Handlers } from "../api/validation.ts";
 import { checkNeighbours } from "../credentials/api.ts";
 import { checkChosenImages } from "../credentials/chosen-images.ts";
@@ -33,6 +34,12 @@ export function createDeployHandlers(parts: Parts) {
     startProject: (request, name) => startProject(parts, name, request),
     restartProject: (request, name) => restartProject(parts, name, request),
     listReleases: (_, project) => ({ releases: describeReleases(view, project) }),
+    getOrigin: (_, project) => ({ origin: view.get("origin", project) }),
+    async setOrigin({ origin }, project) {
+      if (origin !== undefined) requireFeature(view, "dockerOrigins");
+      const writes = [view.put("origin", project, origin)];
+      await parts.writer.attempt(() => ({ conditions: [], writes, then: undefined }));
+    },
     runCommand: (request, name) => runCommand(parts, name, request),
     startRun: (_, name) => startRun(parts, name),
     listSecrets: () => listSecrets(parts),

@@ -7,7 +7,7 @@ import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-re
 import { findDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
-import { listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
+import { listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { isHolding, listHeld } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
@@ -154,10 +154,7 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
   const hasUnnamed = explainNotKept(proposal) === undefined && listUnnamedTargets(proposal).length > 0;
   if ((paths.length === 0 && !hasUnnamed) || requirementsOf(proposal).isPinned === false) return [];
   if (runtime.isGlobal) return paths.some(isManaged) ? ["the volumes of a global service are not backed up"] : [];
-  const state = listVolumes(
-    options.filter((option) => option.name === "StateDirectory"),
-    unit,
-  ).map(({ path }) => path);
+  const state = listStatePaths(options, unit);
   const skipped = paths.filter(
     (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.includes(path)),
   );

@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
-import { isWithin, listVolumes } from "../../data/core/volumes.ts";
+import { isWithin, listStatePaths } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
@@ -137,8 +137,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
 }
 
 function hasStateDirectory({ fleet }: ServiceView, unit: string, path: string): boolean {
-  const options = fleet.unit(unit)?.options.filter(({ name }) => name === "StateDirectory") ?? [];
-  return options.length > 0 && listVolumes(options, unit).some((volume) => volume.path === path);
+  return listStatePaths(fleet.unit(unit)?.options ?? [], unit).includes(path);
 }
 
 /** Deletes the operations that have ended, once their clients have had time to read the result. */

@@ -110,6 +110,8 @@ it.for([
   ["/bin/chown 1:1 /etc/passwd", "a command on the machine"],
   ["/usr/lib/rkt/rt-create directory /own 1:1", undefined],
   ["/usr/lib/rkt/rt-create volume /own 0:0", undefined],
+  ["/usr/lib/rkt/rt-create existing /own", undefined],
+  ["/usr/lib/rkt/rt-create existing /own /etc", "the path /own /etc of the machine"],
   [`/usr/lib/rkt/rt-create file /own 1:1 644 ${SENT}/app.conf`, undefined],
   [`/usr/lib/rkt/rt-create file /etc/new 1:1 644 ${SENT}/app.conf`, "the path /etc/new of the machine"],
   ...[`4755 ${SENT}/app.conf`, "644 /etc/shadow", "644", `644 ${SENT}/app.conf more`].map((rest) => [

@@ -136,6 +136,10 @@ function explainCommand(value: string, container: Container): string | undefined
   const isOwnerOrMode = program === "/bin/chown" ? /^\d+:\d+$/.test(first) : /^[0-7]{1,3}$/.test(first);
   if (/^\/bin\/ch(?:own|mod)$/.test(program ?? "") && isOwnerOrMode && rest.every((path) => SENT_FILE.test(path)))
     return undefined;
+  if (program === "/usr/lib/rkt/rt-create" && first === "existing")
+    return rest.every((path) => container.isOwnDirectory(path))
+      ? undefined
+      : `the path ${rest.join(" ")} of the machine`;
   if (program !== "/usr/lib/rkt/rt-create" || !["directory", "volume", "file"].includes(first))
     return "a command on the machine";
   const [path = "", owner = "", ...content] = rest;

@@ -15,7 +15,11 @@ export function pinAdopted(view: ServiceView, changes: readonly Proposed[]): Pin
       refusal(proposal, "", `the data of ${name} is brought to ${view.nameOf(machineId)}, but ${reason}`);
     return adopted.map(({ index, paths }) => {
       const unit = replicaUnit(name, index);
-      const own = listVolumes(options, unit).map(({ path }) => path);
+      // These include the markers that keep a service without data on the machine whose ports it has.
+      const own = [
+        ...listVolumes(options, unit).map(({ path }) => path),
+        ...(requirementsOf(proposal, index).volumes ?? []),
+      ];
       const isOwn = (path: string) => {
         const target = unnamedVolumeTarget(path);
         return own.includes(path) || (target !== undefined && path === unnamedVolumePath(unit, target));

@@ -52,6 +52,14 @@ export function listVolumes(options: readonly UnitOption[], unit: UnitName): Vol
   });
 }
 
+/** Returns the paths of the host that a unit declares as its own state, with `StateDirectory=` or through a takeover. */
+export function listStatePaths(options: readonly UnitOption[], unit: UnitName): string[] {
+  const declaring = options.filter(
+    ({ name, value }) => name === "StateDirectory" || value.startsWith("/usr/lib/rkt/rt-create existing "),
+  );
+  return declaring.length === 0 ? [] : listVolumes(declaring, unit).map(({ path }) => path);
+}
+
 /** Returns the directories that a container mounts by their absolute paths, and that pin it. Users may have prepared those. */
 export function listMachinePaths({ name, options }: { name: string; options: readonly UnitOption[] }): string[] {
   const mounts = listVolumes(options, replicaUnit(name, 1)).filter(({ target }) => target !== undefined);
