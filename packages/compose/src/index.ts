@@ -8,7 +8,9 @@ export {
   type ProjectOptions,
 } from "./read/project.ts";
 export { ComposeError } from "./report.ts";
+export { locateCopy } from "./translate/copies.ts";
 export { nameAnonymousVolume } from "./translate/mount.ts";
+export { nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
 export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";
 export { listServiceKeys } from "./translate/pre-start.ts";

@@ -8,6 +8,7 @@ import {
   listChosenBeside,
   loadProject,
   loadProjectName,
+  type Origin,
   type Project,
   type ProjectOptions,
   type TranslatedService,
@@ -93,6 +94,7 @@ async function translate(
   listMachines: ListMachines,
   existing: readonly Placed[] = [],
   features?: ReadonlySet<string>,
+  origin?: Origin,
 ): Promise<TranslatedService[]> {
   const machines = JSON.stringify(project.root).includes("node.hostname") ? await listMachines() : [];
   const find = (own: string) => existing.find(({ name }) => name === serviceName(project.name, own));
@@ -104,6 +106,7 @@ async function translate(
     canWriteFiles: features?.has("writableFiles") ?? true,
     volumes: existing.flatMap(({ volumes = [] }) => volumes.map(({ path }) => path)),
     countReplicas: (own) => find(own)?.stopped?.replicas ?? find(own)?.wanted,
+    origin,
   });
 }
 
@@ -116,9 +119,10 @@ export async function readComposeSpecs(
   listMachines: ListMachines,
   existing?: readonly Placed[],
   features?: ReadonlySet<string>,
+  origin?: Origin,
 ): Promise<ServiceSpec[]> {
   const locate = (name: string) => useSlashes(join(project.directory, name));
-  const specs = (await translate(project, listMachines, existing, features)).map(
+  const specs = (await translate(project, listMachines, existing, features, origin)).map(
     (service) =>
       new ServiceSpec({
         ...service,

@@ -26,6 +26,8 @@ export interface Mount {
   readonly options: readonly string[];
   /** Set for an anonymous volume, whose name ends with the number of a replica. */
   readonly instance?: "%i" | "1";
+  /** Set if `source` is a path of the machine that a takeover from Docker has recorded. */
+  readonly isFromDocker?: boolean;
 }
 
 /** Returns the source of a mount in the syntax of unit files. */

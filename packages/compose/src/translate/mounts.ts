@@ -1,7 +1,9 @@
-import { extname, isAbsolute, posix } from "node:path";
+import { extname, isAbsolute } from "node:path";
 import type { Project } from "../read/project.ts";
-import { colocate, isWithin, PROJECTS } from "./colocate.ts";
+import { colocate, isWithin } from "./colocate.ts";
+import { locateCopy } from "./copies.ts";
 import { addMount, type Mount, OF_MACHINE, quoteSource, readMount, statSource } from "./mount.ts";
+import { mountFromDocker, relocate } from "./origin.ts";
 import { literal, type Output } from "./output.ts";
 import { borrowVolumes } from "./volumes-from.ts";
 import { type Deployed, mountWrittenFiles } from "./written-files.ts";
@@ -30,7 +32,7 @@ export function translateMounts(
     (out.service.get("volumes")?.items ?? []).flatMap((node) => readMount(out, node) ?? []),
   );
   const { borrowed, pairs } = borrowVolumes(outputs, own);
-  const all = [...own, ...borrowed];
+  const all = [...own, ...borrowed].map((mount) => relocate(mount, deployed.origin));
   const directories = all.filter((mount) => isRelative(mount) && isDirectory(mount));
   const written = directories.filter(({ isReadOnly }) => !isReadOnly);
   const copied = directories.filter(({ source }) =>
@@ -39,6 +41,7 @@ export function translateMounts(
   const data = all.filter(
     (mount) =>
       copied.includes(mount) ||
+      mount.isFromDocker === true ||
       !(isRelative(mount) || mount.instance || mount.source.endsWith(".volume") || OF_MACHINE.test(mount.source)),
   );
   const pinning = data.filter(({ source, isReadOnly }) => !isReadOnly || !isAbsolute(source));
@@ -52,6 +55,7 @@ export function translateMounts(
       mount.node.refuse(`names ${mount.source}, which does not exist: create it, or remove create_host_path`);
     else if (copied.includes(mount)) copyDirectory(mount, copied);
     else if (isRelative(mount)) sendReadOnly(mount);
+    else if (mount.isFromDocker) mountFromDocker(mount);
     else if (isAbsolute(mount.source)) mountMachinePath(mount);
     else mountVolume(mount, own);
   }
@@ -64,8 +68,7 @@ export function translateMounts(
 /** Mounts a relative directory that some service writes to, or that overlaps such a one. */
 function copyDirectory(mount: Mount, copied: readonly Mount[]): void {
   const { out, node, source } = mount;
-  const onMachine = (path: string) =>
-    posix.join("/var/lib", PROJECTS, out.project.name, path.replaceAll(/(?<=\/)\.\.(?=\/|$)/g, "_parent"));
+  const onMachine = (path: string) => locateCopy(out.project.name, path);
   // The outer ones first: each is filled only while it does not exist.
   const outer = copied
     .filter((other) => isWithin(source, other.source))

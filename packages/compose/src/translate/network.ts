@@ -9,8 +9,11 @@ const LISTENERS_MAX = 16;
 const ALIAS = /^[a-z0-9](?:[\w-]{0,46}[a-z0-9])?$/;
 const HOST_NAME = /^(?=.{1,253}$)\w(?:[\w-]{0,61}\w)?(?:\.\w(?:[\w-]{0,61}\w)?)*$/;
 
-/** Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs its clients' addresses. */
-export function translatePorts(out: Output, isPinned: boolean): void {
+/**
+ * Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs
+ * its clients' addresses. With `keepsPorts`, as after a takeover from Docker, the proxy gets only those that ask for it.
+ */
+export function translatePorts(out: Output, isPinned: boolean, keepsPorts = false): void {
   const isJob = out.last("Type") === "oneshot";
   const ports = (out.service.get("ports")?.items ?? []).flatMap((node) => {
     const [target = "", published = "", address = "", protocol = "tcp", mode, application] = [
@@ -54,7 +57,11 @@ export function translatePorts(out: Output, isPinned: boolean): void {
     if (isClosed) node.warn(`has no effect, as under Docker, because all networks of ${out.name} are internal`);
     else if (Number(published) === 0)
       node.warn(`names no port of the machine, so only other services reach ${target}: write ${target}:${target}`);
-    else if (isLocal || staysHere) {
+    else if (keepsPorts && mode !== "ingress" && !isSingle)
+      node.refuse(
+        `publishes port ${published} as Docker did, which suits one replica. To put the cluster's proxy in front of several, write {published: ${published}, target: ${target}, mode: ingress}`,
+      );
+    else if (isLocal || staysHere || (keepsPorts && mode !== "ingress")) {
       out.text("PublishPort", node, `${host}${published}:${target}/${protocol}`);
       if (hasIpv6 && !isJob && ports.length <= LISTENERS_MAX)
         out.add("X-Fleet", "PublishIPv6", `${published}:${target}`, node);

@@ -6,6 +6,7 @@ import { translateIngress } from "./ingress/index.ts";
 import { findNeighbours, type Homes } from "./loopback.ts";
 import { translateMounts } from "./mounts.ts";
 import { translateNetworks, translatePorts } from "./network.ts";
+import { tieToMachine } from "./origin.ts";
 import { Output, type TranslatedService } from "./output.ts";
 import { addPreStartJobs } from "./pre-start.ts";
 import { translateSecrets } from "./secrets.ts";
@@ -33,7 +34,9 @@ export function translateProject(
   translateIngress(project, outputs);
   translateNetworks(project, outputs);
   const pinned = translateMounts(project, outputs, findNeighbours(outputs, homes), deployed);
-  for (const out of outputs) translatePorts(out, pinned.has(out));
+  const keepsPorts = deployed.origin?.keepsPorts === true;
+  for (const out of outputs) translatePorts(out, pinned.has(out), keepsPorts);
+  if (keepsPorts) for (const out of outputs) tieToMachine(out);
   for (const key of ["version", "name", "volumes", "secrets", "configs"]) project.root.get(key);
   project.root.refuseUnread();
   return outputs;

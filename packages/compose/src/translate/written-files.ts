@@ -1,7 +1,8 @@
 // A single file that is mounted without `:ro`. It may be a database or just a configuration, and nothing in a Compose file tells which.
-import { hash } from "node:crypto";
 import { isWithin, PROJECTS } from "./colocate.ts";
+import { flatten } from "./copies.ts";
 import { addMount, type Mount, statSource } from "./mount.ts";
+import type { Origin } from "./origin.ts";
 import type { Output } from "./output.ts";
 
 /** What the cluster has already. */
@@ -12,6 +13,8 @@ export interface Deployed {
   readonly volumes: readonly string[];
   /** Returns the number of replicas of a service of the project. */
   readonly countReplicas: (service: string) => number | undefined;
+  /** Set if the project was taken over from Docker. */
+  readonly origin?: Origin | undefined;
 }
 
 export const NOTHING_DEPLOYED: Deployed = { canWriteFiles: true, volumes: [], countReplicas: () => undefined };
@@ -20,13 +23,6 @@ export const NOTHING_DEPLOYED: Deployed = { canWriteFiles: true, volumes: [], co
 const COPIES = "/var/cache/rkt/files";
 /** A larger file does not travel with a revision. */
 const COPY_BYTES_MAX = 1 << 20;
-
-/** A file gets no directory of its own, in which the container of a later deploy could replace it with a link to the machine's files. */
-function flatten(source: string): string {
-  const name = source.slice("./".length);
-  if (/^\w[\w.-]{0,99}$/.test(name)) return name;
-  return `${name.replaceAll(/[^\w.-]|^[.-]/g, "_").slice(0, 90)}.${hash("sha256", name).slice(0, 8)}`;
-}
 
 function mayRunAnywhere(out: Output, data: readonly Mount[], { countReplicas }: Deployed): boolean {
   if (out.last("Global") === "true" || /^(?:false|no|off|0)$/i.test(out.last("Pin") ?? "")) return true;
