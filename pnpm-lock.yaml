@@ -311,6 +311,9 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../../packages/host
+      '@keelson/machine-guard':
+        specifier: workspace:*
+        version: link:../../packages/machine-guard
       '@keelson/pods':
         specifier: workspace:*
         version: link:../../packages/pods

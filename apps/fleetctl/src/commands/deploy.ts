@@ -17,6 +17,7 @@ import { formatAccess } from "../access-text.ts";
 import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
+import { readOrigin } from "../deploy/origin.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { Takeover } from "../takeover/from-docker.ts";
@@ -86,14 +87,17 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   if (image !== undefined && !/^[\w.:/@[\]-]+$/.test(image))
     throw new CommandError(`--image ${JSON.stringify(image)} is not the name of an image`);
   checkTakeoverFlags(flags, project !== undefined && paths.length === 0);
+  if (flags.isFromDocker && !(await client.features()).has("dockerOrigins"))
+    throw new CommandError("--from-docker needs Keelson 0.7.0 on all machines: upgrade them");
   await using parts = new AsyncDisposableStack();
   const takeover =
     project !== undefined && flags.isFromDocker
-      ? await Takeover.open(parts, context, project, { address: flags.ssh, isDryRun, forgetData })
+      ? await Takeover.open(parts, context, project, { ...flags, address: flags.ssh })
       : undefined;
   const before = await services.services();
   const pusher = createPusher(context, isDryRun);
-  const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features()));
+  const origin = takeover?.origin ?? (project && (await readOrigin(context, project, before, isDryRun)));
+  const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features(), origin));
   const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
   const { definitions, needed, uploads, superseded } = await readDefinitions(host, paths, {
     ...flags,
@@ -119,7 +123,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     range,
     forgetData,
     isPruning,
-    // In a takeover, Docker keeps the data from before the deploy.
+    // A takeover makes its own copies of the data from before the deploy.
     skipsBackup: flags.skipsBackup || takeover !== undefined,
     orphans: orphans.map(({ name }) => name),
   };
@@ -127,8 +131,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const start = (chosen: Definition[], onRequest?: () => void) =>
     sendRequest(context, { ...options, services: chosen }, { ...prepared, onRequest }, flags);
   if (takeover !== undefined) {
-    const check = async (chosen: Definition[]) =>
-      (await services.deploy({ ...options, services: chosen, isDryRun: true })).canAdopt === true;
+    const check = (chosen: Definition[]) => services.deploy({ ...options, services: chosen, isDryRun: true });
     // Large read-only files would otherwise be uploaded while the application is stopped.
     if (!isDryRun)
       parts.use(await uploadFiles(context, { ...uploads, firstContents: [], externalVolumes: [] }, [], before));

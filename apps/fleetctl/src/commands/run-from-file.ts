@@ -6,6 +6,7 @@ import { assert, formatErrorChain } from "@keelson/types";
 import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { follow } from "../deploy/follow.ts";
+import { readOrigin } from "../deploy/origin.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
 import type { Context } from "../io.ts";
 import { createHost, mountDevices, openProject } from "./deploy.ts";
@@ -26,7 +27,8 @@ export async function runFromFile(
   const project = openProject(context, { ...options, targets: [target], skipsDockerTools: true });
   const ticket = await drawTicket(context, flags);
   const existing = await services.services();
-  const specs = await readComposeSpecs(project, () => client.machines(), existing, await client.features());
+  const origin = await readOrigin(context, project, existing);
+  const specs = await readComposeSpecs(project, () => client.machines(), existing, await client.features(), origin);
   const { definitions, needed, uploads } = await readDefinitions(host, [], {
     composeSpecs: selectServices(specs, [target], existing, { isOneOff: true }),
     existing,

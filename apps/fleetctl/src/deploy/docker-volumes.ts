@@ -9,8 +9,11 @@ import { inspectPaths } from "./machine-paths.ts";
 
 const OURS = /^\/var\/lib\/rkt\/volumes\/[A-Za-z0-9][\w.-]*$/;
 
-/** Returns the directory in which Docker, with its default settings, keeps the volume of the same name. */
-const locateInDocker = (path: string): string => `/var/lib/docker/volumes/${basename(path)}/_data`;
+/** Where Docker's packages and its snap keep their data by default. */
+const DATA_ROOTS = ["/var/lib/docker", "/var/snap/docker/common/var-lib-docker"];
+
+/** Returns the directories in which Docker would keep the volume of the same name. */
+const locateInDocker = (path: string): string[] => DATA_ROOTS.map((root) => `${root}/volumes/${basename(path)}/_data`);
 
 /** Refuses new services that would start without data that Docker has on a machine of the cluster. @throws CommandError */
 export async function checkDockerVolumes(
@@ -36,8 +39,8 @@ export async function checkDockerVolumes(
 async function findByName(context: Context, definitions: readonly Definition[]): Promise<string[]> {
   const mounted = definitions.flatMap(({ name, options }) => listVolumes(options, `${name}@1.service`));
   const paths = [...new Set(mounted.map(({ path }) => path))].filter((path) => OURS.test(path));
-  const inDocker = (await inspectPaths(context, paths.map(locateInDocker))).filter(({ exists }) => exists);
-  const findInDocker = (path: string) => inDocker.filter((one) => one.path === locateInDocker(path));
+  const inDocker = (await inspectPaths(context, paths.flatMap(locateInDocker))).filter(({ exists }) => exists);
+  const findInDocker = (path: string) => inDocker.filter((one) => locateInDocker(path).includes(one.path));
   const shared = paths.filter((path) => findInDocker(path).length > 0);
   const own = await inspectPaths(context, shared);
   return shared

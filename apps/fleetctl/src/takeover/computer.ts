@@ -9,6 +9,9 @@ import { CommandError } from "../io.ts";
 /** The default context of root may lead to another computer, whose paths would mean nothing here. */
 export const DOCKER = "docker --host=unix:///var/run/docker.sock";
 
+/** sudo and SSH may leave out the directories of the firewall's programs, and that of Docker's snap. */
+const SEARCH_PATH = "PATH=$PATH:/usr/sbin:/sbin:/snap/bin";
+
 const ADDRESS = /^(?:ssh:\/\/)?((?:\w[\w.-]*@)?(?:\w[\w.-]*|\[[\da-f:]+\]))(?::(\d+))?$/i;
 
 export const joinWords = (words: readonly string[]): string => words.map(quoteShellWord).join(" ");
@@ -26,7 +29,7 @@ export class Computer {
 
   /** Returns the command line that runs a shell script there. */
   command(script: string, args: readonly string[] = []): [string, ...string[]] {
-    const argv: [string, ...string[]] = ["sh", "-c", script, "sh", ...args];
+    const argv: [string, ...string[]] = ["sh", "-c", `${SEARCH_PATH}\n${script}`, "sh", ...args];
     return this.remote?.wrap(argv) ?? argv;
   }
 

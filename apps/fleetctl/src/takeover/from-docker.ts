@@ -1,24 +1,26 @@
 // `fleetctl deploy --from-docker`. docs/internals/takeover.md explains why the steps come in this order.
 import { posix } from "node:path";
 import { formatSize } from "@keelson/cli";
-import { type Project } from "@keelson/compose";
+import type { Origin, Project } from "@keelson/compose";
 import type { ImagePusher, ReadOptions } from "@keelson/deploy";
 import { ApiError } from "@keelson/fleet/client";
-import type { ServiceEntity } from "@keelson/services/client";
-import { type Definition, listVolumes } from "@keelson/services/definition";
-import { unnamedVolumeTarget } from "@keelson/unit";
+import type { Definition } from "@keelson/services/definition";
 import { requireRoom } from "@keelson/volumes/copy";
+import { describeCopies } from "../deploy/origin.ts";
 import { CommandError, type Context } from "../io.ts";
+import { adoptData } from "./adoption.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
-import { listLooseFiles } from "./inventory.ts";
-import type { Replica } from "./matching.ts";
-import { listAdopted, type Plan, planTakeover } from "./plan.ts";
-import { hasRunSince, readRecord, remember, removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
+import { finishReturn, handBack, reverse } from "./hand-back.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { describeReturn, describeSuccess, UNDECIDED } from "./messages.ts";
+import { listOriginPaths, storeOrigin } from "./origin.ts";
+import { type Plan, planTakeover, requireContainers } from "./plan.ts";
+import { hasRunSince, locateBackups, readRecord, remember, saveRecord, type TakeoverRecord } from "./record.ts";
 import { listReplicas } from "./replicas.ts";
 import { pushRunningImages } from "./running-images.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
-import { copyWhileInUse, destroyServices, retireVolumes } from "./steps.ts";
+import { copyWhileInUse, destroyServices } from "./steps.ts";
 import { Transfer } from "./transfer.ts";
 
 export interface TakeoverFlags {
@@ -26,26 +28,41 @@ export interface TakeoverFlags {
   readonly address: string | undefined;
   readonly isDryRun: boolean;
   readonly forgetData: readonly string[] | undefined;
+  readonly skipsBackup: boolean;
 }
 
 /** The steps of an ordinary deploy, between which the takeover does its work. */
 export interface DeploySteps {
-  /** Has the cluster check the services. Returns whether it obeys `Definition.adopted`. */
-  check(definitions: Definition[]): Promise<boolean>;
+  /** Has the cluster check the services. */
+  check(definitions: Definition[]): Promise<unknown>;
   /** Starts the deploy and follows it, or completes a dry run. Calls `onRequest` before the cluster can start anything. Returns the exit code. */
   start(definitions: Definition[], onRequest?: () => void): Promise<number>;
 }
 
-export class Takeover {
-  readonly #context: Context;
-  readonly #site: Site;
-  readonly #project: Project;
-  readonly #flags: TakeoverFlags;
-  readonly #docker: DockerProject;
-  readonly #record: TakeoverRecord | undefined;
+interface Attempt {
+  readonly context: Context;
+  readonly site: Site;
+  readonly project: Project;
+  readonly flags: TakeoverFlags;
+  readonly docker: DockerProject;
+  /** What an earlier attempt, or an earlier takeover, has done. */
+  readonly earlier: TakeoverRecord | undefined;
+  /** The same, if this attempt only has to start the services. */
+  readonly switched: TakeoverRecord | undefined;
+}
 
-  private constructor(...parts: [Context, Site, Project, TakeoverFlags, DockerProject, TakeoverRecord | undefined]) {
-    [this.#context, this.#site, this.#project, this.#flags, this.#docker, this.#record] = parts;
+export class Takeover {
+  /** Where the services will find Docker's directories and files. */
+  readonly origin: Origin;
+  readonly #attempt: Attempt;
+
+  private constructor(attempt: Attempt) {
+    const { project, site, docker, switched } = attempt;
+    this.#attempt = attempt;
+    this.origin =
+      switched === undefined
+        ? listOriginPaths(project, docker.containers, site.address !== undefined)
+        : readStoredOrigin(site, switched);
   }
 
   /** Finds out how far earlier attempts have come. Returns undefined if the project has already been taken over. @throws CommandError */
@@ -57,216 +74,219 @@ export class Takeover {
   ): Promise<Takeover | undefined> {
     const { name } = project;
     const local = await lockMachine(parts, context, name, "--from-docker");
-    let record = await readRecord(name);
-    const isDeployed = async () => (await context.services.services()).some((one) => isOfProject(one, name));
-    if (record?.phase === "done" && (await isDeployed())) {
+    const earlier = await readRecord(name);
+    const phase = earlier?.phase;
+    const isDeployed = (await context.services.services()).some((one) => one.project === name && !one.isOneOff);
+    if (phase === "done" && isDeployed) {
       context.io.err(`${name} has already been taken over from Docker, so this is an ordinary deploy`);
       return undefined;
     }
-    if (record?.phase === "returning")
-      throw new CommandError(`${name} is on its way back to Docker. Repeat fleetctl destroy --to-docker first`);
-    if (record !== undefined && record.phase !== "done" && record.address !== flags.address)
+    if (phase === "returning" || phase === "returned" || (phase === "undoing" && flags.isDryRun))
+      throw new CommandError(`${name} is on its way back to Docker. Finish that with fleetctl destroy --to-docker`);
+    if (earlier !== undefined && phase !== "done" && earlier.address !== flags.address)
       throw new CommandError(
-        `an earlier takeover of ${name} is unfinished. Repeat it with --from-docker${record.address ? ` --ssh ${record.address}` : ", and without --ssh"}`,
+        `an earlier takeover of ${name} is unfinished. Repeat it with --from-docker${earlier.address ? ` --ssh ${earlier.address}` : ", and without --ssh"}`,
       );
     const site = await openSite(parts, local, flags.address);
-    if (record?.phase === "undoing" && !flags.isDryRun) {
-      await undo(context, site, record);
-      record = undefined;
+    if (earlier?.phase === "undoing") {
+      await destroyServices(context, earlier.services);
+      await finishReturn(context, site, project, { ...earlier, copies: earlier.copies.map(reverse) });
+      throw new CommandError(`an earlier takeover had failed, and ${name} runs on Docker again. Repeat the command`);
     }
     const docker = await readDockerProject(site);
-    const isResumed = record?.phase === "switched" && !hasRunSince(record, docker.containers);
-    if (!isResumed && (await isDeployed()))
+    const isCurrent = earlier !== undefined && !hasRunSince(earlier, docker.containers);
+    const switched = phase === "switched" && isCurrent ? earlier : undefined;
+    if (switched === undefined && isDeployed)
       throw new CommandError(
         `the cluster already has services of ${name}, whose data Docker's would replace. If you want that, run fleetctl destroy for them first`,
       );
-    if (record?.phase === "done" && !hasRunSince(record, docker.containers))
+    if (phase === "done" && isCurrent)
       throw new CommandError(
         `Docker has not run ${name} since it was taken over, so the cluster has the newer data. Deploy without --from-docker`,
       );
-    return new Takeover(context, site, project, flags, docker, record);
+    if (switched === undefined) requireContainers(site, docker);
+    return new Takeover({ context, site, project, flags, docker, earlier, switched });
   }
 
   /** See `ReadOptions.findRunning`. */
   findRunning(pusher: ImagePusher): ReadOptions["findRunning"] {
-    return pushRunningImages(this.#context, this.#site, this.#docker.containers, pusher, this.#flags.isDryRun);
+    const { context, site, docker, flags } = this.#attempt;
+    return pushRunningImages(context, site, docker.containers, pusher, flags.isDryRun);
   }
 
   /** Moves the data and deploys the services. Returns the exit code. @throws CommandError */
   async carryOut(definitions: readonly Definition[], steps: DeploySteps): Promise<number> {
-    const [context, site, record] = [this.#context, this.#site, this.#record];
-    const replicas = new Map(definitions.map((definition) => [definition, listReplicas(this.#project, definition)]));
+    const { context, site, project, flags, docker, earlier, switched } = this.#attempt;
     const adopt = async (paths: readonly string[]) => {
-      const services = [...replicas].map(([one, own]) => adoptData(one, own, paths, site.machine.id));
-      if (!(await steps.check(services)) && services.some(({ adopted }) => adopted))
-        throw new CommandError(`fleetd at ${context.client.endpoint} is too old for --from-docker: upgrade it`);
+      const services = definitions.map((one) => adoptData(one, listReplicas(project, one), paths, site.machine.id));
+      await steps.check(services);
       return services;
     };
-    if (record?.phase === "switched" && !hasRunSince(record, this.#docker.containers)) {
+    if (switched !== undefined) {
       context.io.out("An earlier command has already copied the data and stopped Docker's containers.\n");
-      const services = await adopt(record.paths);
-      return await (this.#flags.isDryRun ? steps.start(services) : this.#start(record, services, steps));
+      const services = await adopt(switched.paths);
+      return await (flags.isDryRun ? steps.start(services) : this.#start(switched, services, steps));
     }
     const plan = await planTakeover({
       site,
-      project: this.#project,
-      docker: this.#docker,
-      replicas: [...replicas.values()].flat(),
+      project,
+      docker,
+      replicas: definitions.flatMap((definition) => listReplicas(project, definition)),
       volumes: (await context.services.call("listVolumes", {})).volumes,
-      earlier: record?.paths ?? [],
-      forgetData: this.#flags.forgetData ?? [],
+      earlier: earlier?.paths ?? [],
+      forgetData: flags.forgetData ?? [],
+      skipsBackup: flags.skipsBackup,
     });
     const transfer = new Transfer(site.docker, THIS_MACHINE, plan.copies);
-    await this.#showPlan(plan, transfer);
+    const backup = new Transfer(THIS_MACHINE, THIS_MACHINE, plan.backups, { isShared: true });
     const services = await adopt(plan.paths);
-    if (this.#flags.isDryRun) return await steps.start(services);
-    return await this.#start(await this.#switch(plan, transfer, services), services, steps);
+    await this.#showPlan(plan, transfer, backup);
+    if (flags.isDryRun) return await steps.start(services);
+    return await this.#start(await this.#switch(plan, transfer, backup, services), services, steps);
   }
 
-  async #showPlan({ inPlace }: Plan, transfer: Transfer): Promise<void> {
-    const { io } = this.#context;
-    const { docker, project, machine } = this.#site;
-    const sizes = await transfer.measure(io.signal);
-    const running = this.#docker.containers.filter(({ isRunning }) => isRunning).map(({ name }) => name);
+  async #showPlan({ steps }: Plan, transfer: Transfer, backup: Transfer): Promise<void> {
+    const { context, site, docker, flags } = this.#attempt;
+    const { io } = context;
+    const copied = await transfer.measure(io.signal);
+    const saved = await backup.measure(io.signal);
+    const running = docker.containers.filter(({ isRunning }) => isRunning).map(({ name }) => name);
     const lines = [
-      ...[...sizes].map(([{ name, to }, bytes]) => `copy ${name} (${formatSize(bytes)}) to ${to}`),
-      ...inPlace.map((path) => `use ${path} where it is`),
+      ...[...copied].map(([{ name, to }, bytes]) => `copy ${name} (${formatSize(bytes)}) to ${to}`),
+      ...[...saved].map(([{ name, to }, bytes]) => `back up ${name} (${formatSize(bytes)}) to ${to}`),
+      ...steps,
       ...(running.length === 0 ? [] : [`stop ${running.toSorted().join(", ")}, and copy what has changed meanwhile`]),
       "start the services",
     ];
-    io.out(`To take over ${project} from Docker on ${docker.name}, ${machine.name} will:\n`);
+    io.out(`To take over ${site.project} from Docker on ${site.docker.name}, ${site.machine.name} will:\n`);
     for (const line of lines) io.out(`  ${line}\n`);
-    for (const container of this.#docker.containers.filter(({ isRunning }) => isRunning)) {
-      const loose = await listLooseFiles(docker, container);
-      if (loose.length > 0)
-        io.err(
-          `WARNING: ${container.name} has written files outside of its volumes, which stay behind: ${loose.slice(0, 3).join(", ")}${loose.length > 3 ? ` and ${loose.length - 3} more (see: docker diff)` : ""}`,
-        );
-    }
-    const total = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-    if (!this.#flags.isDryRun) await transfer.discard();
-    for (const { to } of transfer.copies) await requireRoom(posix.dirname(to), total);
+    if (!flags.isDryRun) for (const one of [transfer, backup]) await one.discard();
+    const sum = (sizes: typeof copied) => sizes.values().reduce((total, bytes) => total + bytes, 0);
+    for (const { to } of transfer.copies) await requireRoom(posix.dirname(to), sum(copied));
+    if (saved.size === 0) return;
+    const beside = new Map([...copied].filter(([{ link }]) => link === undefined));
+    await requireRoom(locateBackups(site.project), sum(saved) + sum(beside)).catch((cause: Error) => {
+      throw new CommandError(`${cause.message}. If you have another backup of what is used in place, add --no-backup`);
+    });
   }
 
   /** Copies the data, and stops Docker's containers for its last changes. If this fails, the guard starts them again. */
-  async #switch({ paths }: Plan, transfer: Transfer, services: readonly Definition[]): Promise<TakeoverRecord> {
-    const { io } = this.#context;
-    const { guard, project, address } = this.#site;
+  async #switch(plan: Plan, transfer: Transfer, backup: Transfer, services: readonly Definition[]) {
+    const { context, site, project, docker, earlier } = this.#attempt;
+    const { io } = context;
+    const { guard } = site;
+    const used = services.flatMap(({ adopted = [] }) => adopted.flatMap(({ paths }) => paths));
     try {
-      await copyWhileInUse(this.#context, transfer);
-      const { containers } = await readDockerProject(this.#site);
-      const listIds = (all: typeof containers) =>
-        all
-          .map(({ id }) => id)
-          .toSorted()
-          .join();
-      if (listIds(containers) !== listIds(this.#docker.containers))
+      const origin = await storeOrigin(project, this.origin, listMountedPaths(project, services));
+      await THIS_MACHINE.run('mkdir -p "${1%/*}"; chmod 700 "${1%/*}"', [locateBackups(site.project)]);
+      await copyWhileInUse(context, transfer, backup);
+      const { containers } = await readDockerProject(site);
+      if (listIds(containers) !== listIds(docker.containers))
         throw new CommandError("Docker's containers were replaced during the copy. Repeat the command");
-      await guard.setUndo(formatRestore(containers));
+      const remembered = containers.map((container) => remember(container, earlier));
+      await guard.setUndo(formatRestore(remembered));
       io.out("Stopping Docker's containers\n");
-      await guard.run(formatStop(containers));
-      const stopped = (await readDockerProject(this.#site)).containers;
+      await guard.run(formatStop(remembered));
+      const stopped = (await readDockerProject(site)).containers;
       await transfer.complete(io.signal);
+      await backup.complete(io.signal);
+      await backup.install();
       const record: TakeoverRecord = {
         version: 1,
         phase: "switched",
-        address,
+        address: site.address,
         // A container that keeps crashing may have started once more before it was stopped.
-        containers: containers.map((one) => ({
-          ...remember(one),
+        containers: remembered.map((one) => ({
+          ...one,
           startedAt: stopped.find(({ id }) => id === one.id)?.startedAt ?? one.startedAt,
         })),
         copies: transfer.copies,
-        paths,
+        paths: [...new Set([...plan.paths, ...used])],
         services: services.map(({ name }) => name),
+        origin,
       };
-      if (hasRunSince(record, (await readDockerProject(this.#site)).containers))
+      if (hasRunSince(record, (await readDockerProject(site)).containers))
         throw new CommandError(
           "another program has started Docker's containers again. Stop it, and repeat the command",
         );
       io.signal.throwIfAborted();
-      await saveRecord(project, record);
+      await saveRecord(site.project, record);
       return record;
     } catch (error) {
       await guard[Symbol.asyncDispose]();
-      await transfer.discard();
-      io.err(`${project} was not taken over, and stays with Docker`);
+      for (const one of [transfer, backup]) await one.discard();
+      io.err(`${site.project} was not taken over, and stays with Docker`);
       throw error;
     }
   }
 
   async #start(record: TakeoverRecord, services: Definition[], steps: DeploySteps): Promise<number> {
-    const [context, site] = [this.#context, this.#site];
+    const { context, site, docker, switched } = this.#attempt;
     const { io } = context;
-    const existing = record.containers.filter(({ id }) => this.#docker.containers.some((one) => one.id === id));
+    const existing = record.containers.filter(({ id }) => docker.containers.some((one) => one.id === id));
     await site.guard.run(formatDisable(existing));
     // From here on the services may write, so only this command may decide that Docker runs again.
     await site.guard.setUndo();
-    // Services of an earlier command may have served for days, and Docker's data would lack all of that.
-    const mayUndo = !(await context.services.services()).some(({ name }) => record.services.includes(name));
-    const giveUp = async (isSettled: boolean) => {
-      if (mayUndo && isSettled) return await undo(context, site, record);
-      io.err(
-        "Docker's containers stay stopped, because the services may have newer data. Repeat the command to finish the takeover, or go back with fleetctl destroy --to-docker",
-      );
-    };
-    let isRequested = false;
+    const transfer = new Transfer(site.docker, THIS_MACHINE, record.copies);
+    // The services of an earlier command may have served for days, and may have been destroyed since.
+    let mayHaveRun = switched !== undefined;
     let exitCode: number;
     try {
-      for (const path of await new Transfer(site.docker, THIS_MACHINE, record.copies).install())
-        io.err(`The files of an earlier takeover were moved to ${path}`);
-      exitCode = await steps.start(services, () => (isRequested = true));
+      for (const path of await transfer.install()) io.err(`The files of an earlier takeover were moved to ${path}`);
+      await transfer.link();
+      // Docker creates a missing directory when it first starts a container.
+      if (!mayHaveRun) await THIS_MACHINE.run('for path; do [ -e "$path" ] || mkdir -p "$path"; done', record.paths);
+      await context.services.call("setOrigin", { origin: readStoredOrigin(site, record) }, site.project);
+      exitCode = await steps.start(services, () => (mayHaveRun = true));
     } catch (error) {
-      // Without an answer, the cluster may well have started the services.
-      await giveUp(!io.signal.aborted && (!isRequested || (error instanceof ApiError && error.status < 500)));
+      // Without an answer, the cluster may still start the services.
+      const isRefused = error instanceof ApiError && error.status < 500;
+      if (io.signal.aborted || switched !== undefined || (mayHaveRun && !isRefused)) io.err(UNDECIDED);
+      else await this.#undo(record, transfer, mayHaveRun);
       throw error;
     }
-    if (exitCode !== 0) {
-      await giveUp(true);
-      return mayUndo ? 1 : exitCode;
+    if (exitCode === 0) {
+      await saveRecord(site.project, { ...record, phase: "done" });
+      io.out(await describeSuccess(site, services));
+      return 0;
     }
-    await saveRecord(site.project, { ...record, phase: "done" });
-    io.out(`${site.project} now runs on Keelson. Docker keeps its stopped containers and the old data.\n`);
-    return 0;
+    if (switched !== undefined) {
+      io.err(UNDECIDED);
+      return exitCode;
+    }
+    await this.#undo(record, transfer, true);
+    return 1;
+  }
+
+  /** Ends a takeover whose deploy has failed. Whatever the services have accepted goes back to Docker, too. */
+  async #undo(record: TakeoverRecord, transfer: Transfer, mayHaveRun: boolean): Promise<void> {
+    const { context, site, project } = this.#attempt;
+    const { io } = context;
+    io.err(`Returning ${site.project} to Docker`);
+    try {
+      await transfer.discard();
+      const returning = { ...record, copies: record.copies.map(reverse) };
+      await (mayHaveRun ? handBack : finishReturn)(context, site, project, returning);
+    } catch (error) {
+      io.err(
+        "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, run fleetctl destroy --to-docker",
+      );
+      throw error;
+    }
+    io.err(await describeReturn(site));
   }
 }
 
-const isOfProject = (service: ServiceEntity, project: string): boolean =>
-  service.project === project && service.isOneOff !== true;
+const listIds = (containers: readonly DockerContainer[]): string =>
+  containers
+    .map(({ id }) => id)
+    .toSorted()
+    .join();
 
-/** Tells the cluster which replicas have their data on this machine. */
-function adoptData(
-  definition: Definition,
-  own: readonly Replica[],
-  paths: readonly string[],
-  home: string,
-): Definition {
-  const adopted = own.flatMap((replica) => {
-    const pinning = listVolumes(definition.options, `${definition.name}@${replica.index}.service`);
-    const isPinning = (path: string) =>
-      unnamedVolumeTarget(path) !== undefined || pinning.some((volume) => volume.path === path);
-    const filled = listAdopted(replica, paths).filter(isPinning);
-    return filled.length === 0 ? [] : { index: replica.index, paths: filled };
-  });
-  return adopted.length === 0 ? definition : { ...definition, home, adopted };
-}
+const readStoredOrigin = (site: Site, record: TakeoverRecord) =>
+  record.origin ?? describeCopies(site.project, record.paths);
 
-/** Ends a takeover whose deploy has failed. The services stop before Docker's containers start. */
-async function undo(context: Context, site: Site, record: TakeoverRecord): Promise<void> {
-  const { io } = context;
-  io.err(`Returning ${site.project} to Docker`);
-  await saveRecord(site.project, { ...record, phase: "undoing" });
-  await destroyServices(context, record.services);
-  const { containers } = await readDockerProject(site);
-  await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
-  await new Transfer(site.docker, THIS_MACHINE, record.copies).discard();
-  const kept = await retireVolumes(
-    context,
-    site,
-    record.copies.map(({ to }) => to),
-  );
-  await removeRecord(site.project);
-  io.err(`${site.project} runs on Docker again, with the data that it had when its containers were stopped.`);
-  if (kept.length > 0)
-    io.err(`Whatever the services wrote meanwhile is in these copies, which you can delete:\n  ${kept.join("\n  ")}`);
+function listMountedPaths(project: Project, services: readonly Definition[]): string[] {
+  const mounts = services.flatMap((one) => listReplicas(project, one)).flatMap((replica) => replica.mounts);
+  return mounts.map(({ path }) => path).filter((path) => path !== undefined);
 }

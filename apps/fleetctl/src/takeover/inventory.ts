@@ -1,23 +1,46 @@
 // Asks Docker what it has.
 import { isScratchPath } from "@keelson/unit";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
-import { CommandError } from "../io.ts";
 import { type Computer, DOCKER } from "./computer.ts";
+import type { InspectedContainer, InspectedNetwork, InspectedVolume } from "./inspected.ts";
 
 export interface DockerMount {
   /** The name of the volume, or else the path on Docker's computer. */
   readonly name: string;
-  /** Undefined for storage that is not on that computer, such as NFS. */
+  /** Undefined for storage that is no directory of that computer, such as NFS or the volume of a plugin. */
   readonly source: string | undefined;
   readonly target: string;
   readonly isVolume: boolean;
   readonly isWritable: boolean;
 }
 
+export interface DockerPort {
+  /** `0.0.0.0` and `::` stand for all addresses. */
+  readonly address: string;
+  /** Undefined if Docker chooses another port at each start. */
+  readonly port: number | undefined;
+  readonly target: number;
+  readonly protocol: string;
+}
+
+export interface DockerNetwork {
+  readonly name: string;
+  readonly driver: string;
+  /** Its interface on Docker's computer. */
+  readonly bridge: string;
+  readonly subnets: readonly string[];
+  readonly hasIpv6: boolean;
+  /** Where it publishes a port that names no address. Default: on all addresses. */
+  readonly address: string | undefined;
+}
+
 export interface DockerContainer {
   readonly id: string;
   readonly name: string;
   readonly project: string | undefined;
+  /** The directory of its project, and the Compose files. */
+  readonly directory: string | undefined;
+  readonly files: readonly string[];
   /** The key of its service in the Compose file. */
   readonly service: string;
   /** Its number among the containers of that service. */
@@ -33,8 +56,12 @@ export interface DockerContainer {
   /** Changes with each start. */
   readonly startedAt: string;
   readonly mounts: readonly DockerMount[];
+  /** The ports that it has, or that it gets when it starts. */
+  readonly ports: readonly DockerPort[];
   /** The networks in which it finds other containers by name. */
   readonly networks: readonly string[];
+  /** All networks that give it an address. */
+  readonly attachments: readonly DockerNetwork[];
 }
 
 export interface Inventory {
@@ -44,42 +71,30 @@ export interface Inventory {
   readonly volumes: ReadonlyMap<string, string | undefined>;
 }
 
-/** The parts of `docker container inspect` that matter here. */
-interface InspectedContainer {
-  readonly Id: string;
-  readonly Name: string;
-  readonly Image: string;
-  readonly Config: { readonly Image: string; readonly Labels: Readonly<Record<string, string>> | null };
-  readonly State: { readonly Running: boolean; readonly StartedAt: string };
-  readonly HostConfig: { readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number } };
-  readonly NetworkSettings: { readonly Networks: Readonly<Record<string, unknown>> | null };
-  readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string; RW: boolean }[] | null;
-}
+const ATTEMPTS = 5;
 
-interface InspectedVolume {
-  readonly Name: string;
-  readonly Driver: string;
-  readonly Mountpoint: string;
-  readonly Options: Readonly<Record<string, string>> | null;
-}
+/** Reports whether a path is one of the volumes in Docker's own directory. */
+export const isInDataRoot = (path: string): boolean => /\/volumes\/[^/]+\/_data$/.test(path);
 
-/** @throws CommandError */
-export async function readInventory(docker: Computer): Promise<Inventory> {
-  const security = await docker.run(`${DOCKER} info --format '{{json .SecurityOptions}}'`);
-  if (/name=(?:userns|rootless)/.test(security))
-    throw new CommandError(
-      `Docker on ${docker.name} shifts the owners of files, so a copy would belong to the wrong users. Import each volume instead: docker cp CONTAINER:/PATH/. - | fleetctl volume import VOLUME`,
-    );
+/** @param program the command line of the client. @throws CommandError */
+export async function readInventory(docker: Computer, program = DOCKER): Promise<Inventory> {
   const inspect = async <T>(kind: string, list: string): Promise<T[]> => {
-    const script = `all=$(${DOCKER} ${list} --quiet); [ -z "$all" ] || ${DOCKER} ${kind} inspect --format '{{json .}}' $all`;
-    return (await docker.run(script)).split("\n").flatMap((line) => (line === "" ? [] : (JSON.parse(line) as T)));
+    const script = `all=$(${program} ${list} --quiet); [ -z "$all" ] || ${program} ${kind} inspect --format '{{json .}}' $all`;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const lines = (await docker.run(script)).split("\n").filter((line) => line !== "");
+        return lines.map((line) => JSON.parse(line) as T);
+      } catch (error) {
+        // Something that belongs to another program may disappear between the two commands.
+        if (attempt === ATTEMPTS) throw error;
+      }
+    }
   };
-  const [containers, volumes] = await Promise.all([
-    inspect<InspectedContainer>("container", "container ls --all"),
-    inspect<InspectedVolume>("volume", "volume ls"),
-  ]);
+  const containers = await inspect<InspectedContainer>("container", "container ls --all");
+  const volumes = await inspect<InspectedVolume>("volume", "volume ls");
+  const networks = (await inspect<InspectedNetwork>("network", "network ls")).map(describeNetwork);
   const paths = new Map(volumes.map((volume) => [volume.Name, locateVolume(volume)]));
-  return { containers: containers.map((container) => describeContainer(container, paths)), volumes: paths };
+  return { containers: containers.map((container) => describeContainer(container, paths, networks)), volumes: paths };
 }
 
 /** Docker mounts a volume with a device only while a container runs, so its own directory would be empty afterwards. */
@@ -90,14 +105,50 @@ function locateVolume({ Driver, Mountpoint, Options }: InspectedVolume): string 
   return /\br?bind\b/.test(o) ? device : undefined;
 }
 
-function describeContainer(found: InspectedContainer, volumes: Inventory["volumes"]): DockerContainer {
+function describeNetwork({ Id, Name, Driver, EnableIPv6, IPAM, Options }: InspectedNetwork): DockerNetwork {
+  const address = Options?.["com.docker.network.bridge.host_binding_ipv4"];
+  return {
+    name: Name,
+    driver: Driver,
+    bridge: Options?.["com.docker.network.bridge.name"] ?? `br-${Id.slice(0, 12)}`,
+    subnets: (IPAM.Config ?? []).map(({ Subnet }) => Subnet).filter((subnet) => !subnet.includes(":")),
+    hasIpv6: EnableIPv6,
+    address: address === "0.0.0.0" ? undefined : address,
+  };
+}
+
+function listPorts({ State, HostConfig, NetworkSettings }: InspectedContainer, usual?: string): DockerPort[] {
+  const asked = HostConfig.PortBindings ?? {};
+  const ports: DockerPort[] = [];
+  for (const [key, bindings] of Object.entries(State.Running ? (NetworkSettings.Ports ?? {}) : asked)) {
+    const [target, protocol = "tcp"] = key.split("/");
+    for (const { HostIp, HostPort } of bindings ?? []) {
+      const isChosen = asked[key]?.some((one) => one.HostPort !== "" && one.HostPort !== "0") === true;
+      const port = isChosen ? Number.parseInt(HostPort, 10) : undefined;
+      const given = HostIp || usual;
+      for (const address of given === undefined ? ["0.0.0.0", "::"] : [given])
+        ports.push({ address, port, target: Number(target), protocol });
+    }
+  }
+  return ports;
+}
+
+function describeContainer(
+  found: InspectedContainer,
+  volumes: Inventory["volumes"],
+  networks: readonly DockerNetwork[],
+): DockerContainer {
   const label = (name: string) => found.Config.Labels?.[`com.docker.compose.${name}`];
   const { Name: policy, MaximumRetryCount: retries } = found.HostConfig.RestartPolicy;
-  const mounts = (found.Mounts ?? []).filter(({ Type }) => Type === "volume" || Type === "bind");
+  const mounts = (found.Mounts ?? []).filter(({ Type }) => Type !== "tmpfs");
+  const joined = Object.keys(found.NetworkSettings.Networks ?? {}).filter((name) => name !== "host" && name !== "none");
+  const attachments = networks.filter(({ name }) => joined.includes(name));
   return {
     id: found.Id,
     name: found.Name.replace(/^\//, ""),
     project: label("project"),
+    directory: label("project.working_dir"),
+    files: label("project.config_files")?.split(",") ?? [],
     service: label("service") ?? "",
     number: Number(label("container-number") ?? 1),
     isOneOff: label("oneoff") === "True",
@@ -107,25 +158,30 @@ function describeContainer(found: InspectedContainer, volumes: Inventory["volume
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
     startedAt: found.State.StartedAt,
-    networks: Object.keys(found.NetworkSettings.Networks ?? {}).filter((name) => !/^(?:bridge|host|none)$/.test(name)),
-    mounts: mounts.map(({ Type, Name = "", Source, Destination, RW }) => ({
-      name: Type === "volume" ? Name : Source,
-      source: Type === "volume" ? volumes.get(Name) : Source,
+    ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
+    networks: joined.filter((name) => name !== "bridge"),
+    attachments,
+    mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => ({
+      name: Name ?? Source,
+      source: Type === "bind" ? Source : volumes.get(Name ?? Source),
       target: Destination,
-      isVolume: Type === "volume",
+      isVolume: Type !== "bind",
       isWritable: RW,
     })),
   };
 }
 
+/** Files that programs create again by themselves. */
+const DISPOSABLE = /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)/;
+
 /** Returns the files that a container has written outside of its mounts, apart from temporary ones. */
 export async function listLooseFiles(docker: Computer, { id, mounts }: DockerContainer): Promise<string[]> {
-  const changed = (await docker.run(`${DOCKER} diff "$1"`, [id])).match(/(?<=^[AC] ).*/gm) ?? [];
-  // Each directory is listed in front of its files.
-  const sorted = changed.map((path) => `${path}/`).toSorted();
+  const lines: string[] = (await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm) ?? [];
+  // Each directory is listed in front of its files, also if they were deleted.
+  const sorted = lines.map((line) => `${line.slice(2)}/`).toSorted();
   return sorted
     .filter((path, i) => sorted[i + 1]?.startsWith(path) !== true)
     .map((path) => path.slice(0, -1))
-    .filter((path) => !isScratchPath(path) && !path.endsWith("/docker-init"))
+    .filter((path) => !isScratchPath(path) && !DISPOSABLE.test(path) && !lines.includes(`D ${path}`))
     .filter((path) => !mounts.some(({ target }) => isWithin(path, target) || isBelow(target, path)));
 }

@@ -1,12 +1,15 @@
 import { expect, it } from "vitest";
 import type { DockerMount } from "./inventory.ts";
-import { listNeighbours, listWriters, matchData, type Replica } from "./matching.ts";
+import { listNeighbours, listWriters, matchData } from "./matching.ts";
+import type { Replica } from "./replicas.ts";
 import { containerOf, mountOf } from "./testing.ts";
 
 const replicaOf = (mounts: Record<string, string | undefined>, index = 1, service = "db"): Replica => ({
   service,
   index,
-  mounts: Object.entries(mounts).map(([target, path]) => ({ target, path })),
+  mounts: Object.entries(mounts).map(([target, path]) =>
+    path === undefined ? { target, kind: "sent" } : { target, kind: "data", path },
+  ),
 });
 const match = (ours: Record<string, string | undefined>, mounts: DockerMount[]) =>
   matchData([replicaOf(ours)], [containerOf("db", { mounts })], new Map());
@@ -36,29 +39,31 @@ it("copies a directory inside another one only if it comes from elsewhere", () =
   expect(listPaths(match(ours, mounts))).toEqual(["/home/data /k/data", "/mnt/other /k/data/other"]);
 });
 
-it("finds a volume by its name when the containers are gone", () => {
+it("finds a volume by its name if its service has no container", () => {
   const volumes = new Map(Object.entries({ shop_db: "/docker/shop_db", blog_db: "/docker/blog_db", nfs: undefined }));
   const replica = replicaOf({ "/data": "/var/lib/rkt/volumes/shop_db", "/nfs": "/var/lib/rkt/volumes/nfs" });
   expect(listPaths(matchData([replica], [], volumes))).toEqual(["/docker/shop_db /var/lib/rkt/volumes/shop_db"]);
 });
 
-it("reports data that the file no longer mounts, but not what is read-only, temporary, shared or sent", () => {
-  const { unmatched } = match({ "/etc/app.conf": undefined }, [
+it("skips no mount", () => {
+  const mounts = [
     mountOf("uploads", "/uploads"),
     mountOf("/srv/site", "/site", { isWritable: false }),
     mountOf("scratch", "/var/cache/app"),
-    mountOf("nfs", "/media", { source: undefined }),
+    mountOf("plugin", "/media", { source: undefined }),
     mountOf("/home/app.conf", "/etc/app.conf"),
-  ]);
-  expect(unmatched.map(({ mount }) => mount.name)).toEqual(["uploads"]);
+  ];
+  const { pairs, others } = match({ "/etc/app.conf": undefined, "/media": "/k/media" }, mounts);
+  expect(pairs).toEqual([]);
+  expect(others.map(({ mount }) => mount)).toEqual(mounts);
 });
 
 it("reports the own volume of a container that has no replica, as after --scale", () => {
   const containers = [1, 2].map((number) =>
     containerOf("db", { number, mounts: [mountOf(`v${number}`, "/data"), mountOf("shared", "/shared")] }),
   );
-  const { unmatched } = matchData([replicaOf({ "/data": "/k/1", "/shared": "/k/shared" })], containers, new Map());
-  expect(unmatched.map(({ mount, lacks }) => [mount.name, lacks])).toEqual([["v2", "replica"]]);
+  const { others } = matchData([replicaOf({ "/data": "/k/1", "/shared": "/k/shared" })], containers, new Map());
+  expect(others.map(({ mount, isSurplus }) => [mount.name, isSurplus])).toEqual([["v2", true]]);
 });
 
 it("reports two volumes that would become one", () => {

@@ -1,18 +1,9 @@
-// Finds out which directory of Docker has the data of which directory of ours. Mount points decide that, because names can differ. These functions are pure.
+// Finds out what corresponds to each of Docker's mounts. Mount points decide that, because names can differ. These functions are pure.
 import { posix } from "node:path";
 import { nameOf } from "@keelson/compose";
-import { isScratchPath } from "@keelson/unit";
 import { isBelow, isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import type { DockerContainer, DockerMount, Inventory } from "./inventory.ts";
-
-/** A container of Keelson. */
-export interface Replica {
-  /** The name of its service within the project. */
-  readonly service: string;
-  readonly index: number;
-  /** `path` is the directory or file of the machine. It is undefined where the deploy provides the content, or keeps none. */
-  readonly mounts: readonly { readonly target: string; readonly path: string | undefined }[];
-}
+import type { Replica, ReplicaMount } from "./replicas.ts";
 
 /** The two places of the same data. */
 export interface Pair {
@@ -22,17 +13,49 @@ export interface Pair {
   readonly ofKeelson: string;
 }
 
+/** A container of Docker, and the replica that replaces it. */
+export interface Succession<R extends Replica = Replica> {
+  readonly container: DockerContainer;
+  readonly replica: R;
+  /** Set if Docker has more containers than the file has replicas. `replica` is then the first one. */
+  readonly isSurplus: boolean;
+}
+
+/** A mount of Docker that no pair covers. */
+export interface OtherMount extends Succession {
+  readonly mount: DockerMount;
+  /** What the replica has at the same mount point. */
+  readonly counterpart: ReplicaMount | undefined;
+}
+
+/** Each mount of a container that has a successor is either in a pair, or among the others. */
 export interface Matching {
   /** A pair inside another one is left out if a copy of the outer one includes it. The outer ones come first. */
   readonly pairs: readonly Pair[];
-  /** What a container of Docker writes to, while it has no replica, or its replica has no mount at that place. */
-  readonly unmatched: readonly {
-    readonly container: DockerContainer;
-    readonly mount: DockerMount;
-    readonly lacks: "mount" | "replica";
-  }[];
+  readonly others: readonly OtherMount[];
   /** Directories of ours for which Docker has several different ones. */
   readonly conflicts: readonly (readonly Pair[])[];
+}
+
+/** Returns what the user calls a mount. */
+export const nameMount = (container: DockerContainer, { name, target, isVolume }: DockerMount): string =>
+  isVolume && /^[\da-f]{64}$/.test(name) ? `${container.name}:${target}` : name;
+
+/** @param containers those of the project */
+export function listSuccessions<R extends Replica>(
+  replicas: readonly R[],
+  containers: readonly DockerContainer[],
+): Succession<R>[] {
+  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
+  const successions: Succession<R>[] = [];
+  for (const [service, own] of Map.groupBy(regular, (container) => nameOf(container.service))) {
+    const ours = replicas.filter((replica) => replica.service === service);
+    for (const [i, container] of own.entries()) {
+      const replica = ours[i] ?? ours[0];
+      if (replica !== undefined) successions.push({ container, replica, isSurplus: i >= ours.length });
+    }
+  }
+  return successions;
 }
 
 /** @param containers those of the project */
@@ -42,24 +65,17 @@ export function matchData(
   volumes: Inventory["volumes"],
 ): Matching {
   const found: Pair[] = [];
-  const unmatched: Matching["unmatched"][number][] = [];
-  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
-  for (const [service, own] of Map.groupBy(regular, (container) => nameOf(container.service))) {
-    const ours = replicas.filter((replica) => replica.service === service);
-    for (const [i, container] of ours.length === 0 ? [] : own.entries())
-      for (const mount of container.mounts) {
-        const { name, source, target, isVolume, isWritable } = mount;
-        const counterpart = (ours[i] ?? ours[0])?.mounts.find((one) => one.target === target);
-        if (source === undefined) continue;
-        const isData = isWritable && !isScratchPath(target);
-        if (counterpart === undefined && isData) unmatched.push({ container, mount, lacks: "mount" });
-        if (counterpart?.path === undefined) continue;
-        const label = isVolume && /^[\da-f]{64}$/.test(name) ? `${container.name}:${target}` : name;
-        if (i < ours.length) found.push({ name: label, ofDocker: source, ofKeelson: counterpart.path });
-        else if (isData) unmatched.push({ container, mount, lacks: "replica" });
-      }
+  const others: OtherMount[] = [];
+  for (const succession of listSuccessions(replicas, containers)) {
+    const { container, replica, isSurplus } = succession;
+    for (const mount of container.mounts) {
+      const counterpart = replica.mounts.find(({ target }) => target === mount.target);
+      if (mount.source !== undefined && counterpart?.kind === "data" && !isSurplus)
+        found.push({ name: nameMount(container, mount), ofDocker: mount.source, ofKeelson: counterpart.path });
+      else others.push({ ...succession, mount, counterpart });
+    }
   }
-  // After `docker compose down`, only the names of the volumes are left.
+  // A service without replicas has no container, and a job has no unit between its runs. Their volumes still have names.
   for (const [name, source] of volumes) {
     const path = `${VOLUME_DIRECTORY}/${name}`;
     const isUsed = replicas.some(({ mounts }) => mounts.some((mount) => mount.path === path));
@@ -67,14 +83,16 @@ export function matchData(
       found.push({ name, ofDocker: source, ofKeelson: path });
   }
   const distinct = [...new Map(found.map((pair) => [`${pair.ofKeelson}\0${pair.ofDocker}`, pair])).values()];
+  const isCovered = ({ mount: { source }, counterpart }: OtherMount) =>
+    counterpart?.kind !== "machine" && source !== undefined && found.some(({ ofDocker }) => isWithin(source, ofDocker));
   return {
     pairs: leaveOutIncluded(distinct),
-    unmatched: unmatched.filter(({ mount }) => !found.some(({ ofDocker }) => isWithin(mount.source ?? "", ofDocker))),
+    others: others.filter((other) => !isCovered(other)),
     conflicts: [...Map.groupBy(distinct, ({ ofKeelson }) => ofKeelson).values()].filter(({ length }) => length > 1),
   };
 }
 
-export function leaveOutIncluded(pairs: readonly Pair[]): Pair[] {
+function leaveOutIncluded(pairs: readonly Pair[]): Pair[] {
   const includes = (outer: Pair, { ofDocker, ofKeelson }: Pair) =>
     isBelow(ofKeelson, outer.ofKeelson) &&
     ofDocker === posix.join(outer.ofDocker, posix.relative(outer.ofKeelson, ofKeelson));

@@ -1,148 +1,90 @@
-// Decides what a takeover copies, and refuses one that would lose or mix data. It changes nothing.
-import { posix, resolve } from "node:path";
+// Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
 import { nameOf, type Project } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
 import { quoteShellWord } from "@keelson/types";
-import { isBelow, isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { CommandError } from "../io.ts";
-import { THIS_MACHINE } from "./computer.ts";
-import {
-  leaveOutIncluded,
-  listNeighbours,
-  listWriters,
-  type Matching,
-  matchData,
-  type Pair,
-  type Replica,
-} from "./matching.ts";
+import { checkAccess } from "./access.ts";
+import { type DataPlan, planData } from "./data-plan.ts";
+import { Findings } from "./findings.ts";
+import { listLooseFiles } from "./inventory.ts";
+import { listSuccessions } from "./matching.ts";
+import type { NewReplica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
-import { type Copy, probe } from "./transfer.ts";
 
 export interface Situation {
   readonly site: Site;
   readonly project: Project;
   readonly docker: DockerProject;
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly NewReplica[];
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
   /** The paths that an earlier takeover of this project has filled. */
   readonly earlier: readonly string[];
   readonly forgetData: readonly string[];
+  readonly skipsBackup?: boolean;
 }
 
-export interface Plan {
-  readonly copies: readonly Copy[];
-  /** Directories of this machine that Docker has mounted by the same path. */
-  readonly inPlace: readonly string[];
-  /** Our directories that will have Docker's data, in either way. */
-  readonly paths: readonly string[];
+export interface Plan extends DataPlan {
+  /** What happens to everything that is not copied, in words. */
+  readonly steps: readonly string[];
 }
+
+const FILES_SHOWN = 5;
 
 /** @throws CommandError with all problems */
 export async function planTakeover(situation: Situation): Promise<Plan> {
-  const { site, docker, replicas } = situation;
-  const matching = matchData(replicas, docker.containers, docker.volumes);
-  const pairs = leaveOutIncluded([...matching.pairs, ...listUnmounted(situation, matching.pairs)]);
-  const [sources, targets] = await Promise.all([
-    probe(
-      site.docker,
-      pairs.map(({ ofDocker }) => ofDocker),
-    ),
-    probe(
-      THIS_MACHINE,
-      pairs.map(({ ofKeelson }) => ofKeelson),
-    ),
-  ]);
-  const problems = [...explainMismatches(situation, matching), ...explainContainers(situation, pairs)];
-  const [copies, inPlace, paths]: [Copy[], string[], string[]] = [[], [], []];
-  for (const [i, { name, ofKeelson }] of pairs.entries()) {
-    const [from, to] = [sources[i], targets[i]];
-    if (from === undefined || to === undefined || from.kind === "missing" || from.kind === "other") continue;
-    paths.push(ofKeelson);
-    if (site.address === undefined && from.path === to.path) {
-      inPlace.push(ofKeelson);
-      continue;
-    }
-    copies.push({ name, from: from.path, to: to.path, isFile: from.kind === "file" });
-    const users = situation.volumes
-      .filter(({ path }) => isWithin(path, ofKeelson) || isWithin(ofKeelson, path))
-      .flatMap(({ usedBy }) => usedBy);
-    if (users.length > 0) problems.push(`${name} would replace ${ofKeelson}, which ${users.join(" and ")} uses`);
-    else if (to.isMountPoint)
-      problems.push(`${name} cannot replace ${ofKeelson}, which is a mount point. Use a directory inside it`);
-    else if (to.kind !== "missing" && to.kind !== "empty directory" && !situation.earlier.includes(ofKeelson))
-      problems.push(
-        `${name} would replace ${ofKeelson}, which already has files. Move them away, or delete them with fleetctl volume rm`,
+  const findings = new Findings();
+  checkContainers(situation, findings);
+  const data = await planData(situation, findings);
+  await checkLooseFiles(situation, findings);
+  await checkAccess(situation, findings);
+  findings.check();
+  return { ...data, steps: findings.steps };
+}
+
+/** Only containers say where the data is and who reaches it. @throws CommandError */
+export function requireContainers(site: Site, docker: DockerProject): void {
+  if (docker.containers.length > 0) return;
+  const projects = new Set(docker.others.map(({ project }) => project).filter((name) => name !== undefined));
+  const choice = projects.size === 0 ? "" : ` To name another project, use -p. Docker has ${[...projects].join(", ")}`;
+  throw new CommandError(
+    `Docker on ${site.docker.name} has no containers of the Compose project ${site.project}. After docker compose down, run docker compose create there.${choice}`,
+  );
+}
+
+function checkContainers({ project, docker, replicas }: Situation, findings: Findings): void {
+  for (const { name, isRunning, isOneOff, service } of docker.containers) {
+    if (!isOneOff && replicas.some((replica) => replica.service === nameOf(service))) continue;
+    if (isRunning && isOneOff)
+      findings.refuse(`${name} is still running a command of docker compose run. Wait for it, or stop it`);
+    else if (isRunning && !project.leftOut.has(service))
+      findings.refuse(
+        `Docker runs ${name}, but this deploy has no service ${service}. Add its file or its --profile, or stop that container`,
+      );
+    else findings.plan(`leave ${name} with Docker, together with any data that only it uses`);
+  }
+  const existing = docker.containers.filter(({ isOneOff }) => !isOneOff).map(({ service }) => nameOf(service));
+  for (const { service } of replicas.filter(({ isWanted }) => isWanted))
+    if (!existing.includes(service))
+      findings.refuse(
+        `Docker has no container of the service ${service}, so its data cannot be found. Run docker compose create there`,
+      );
+}
+
+async function checkLooseFiles({ site, docker, replicas, forgetData }: Situation, findings: Findings): Promise<void> {
+  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
+    const { name } = container;
+    // Compose copies some secrets and configs into the container.
+    const sent = replica.mounts.filter(({ kind }) => kind === "sent").map(({ target }) => target);
+    const files = (await listLooseFiles(site.docker, container)).filter((path) => !sent.includes(path));
+    if (files.length === 0) continue;
+    const more = files.length > FILES_SHOWN ? ` and ${files.length - FILES_SHOWN} more (see: docker diff ${name})` : "";
+    const list = files.slice(0, FILES_SHOWN).join(", ") + more;
+    if (forgetData.includes(name))
+      findings.plan(`leave the files behind that ${name} has written outside of its volumes`);
+    else
+      findings.refuse(
+        `${name} has written files outside of its volumes, which would stay behind: ${list}. If they are data, copy them into a volume with docker cp. Then, or if the container creates them again, add --forget-data ${quoteShellWord(name)}`,
       );
   }
-  if (docker.containers.length === 0 && paths.length === 0) problems.push(explainNothing(situation));
-  if (problems.length > 0) throw new CommandError(problems.join("\n"));
-  return { copies, inPlace, paths };
-}
-
-/** On the same server, a directory such as `./data` has Docker's data even if its container is gone. */
-function listUnmounted({ site, project, replicas }: Situation, pairs: readonly Pair[]): Pair[] {
-  if (site.address !== undefined) return [];
-  const base = `${PROJECT_DIRECTORY}/${project.name}`;
-  const paths = new Set(replicas.flatMap(({ mounts }) => mounts.flatMap(({ path }) => path ?? [])));
-  return [...paths]
-    .filter((path) => isWithin(path, base) && !pairs.some(({ ofKeelson }) => isWithin(path, ofKeelson)))
-    .map((ofKeelson) => {
-      const relative = posix.relative(base, ofKeelson).replaceAll(/(?<=^|\/)_parent(?=\/|$)/g, "..");
-      const ofDocker = resolve(project.directory, relative);
-      return { name: ofDocker, ofDocker, ofKeelson };
-    });
-}
-
-const REMEDIES = {
-  mount: "the file mounts nothing there. Add the mount to the file",
-  replica: "the file has fewer replicas than Docker has containers. Raise deploy.replicas",
-};
-
-function explainMismatches({ forgetData }: Situation, { unmatched, conflicts }: Matching): string[] {
-  return [
-    ...unmatched
-      .filter(({ mount }) => !forgetData.includes(mount.name))
-      .map(
-        ({ container, mount, lacks }) =>
-          `${container.name} has ${mount.name} at ${mount.target}, but ${REMEDIES[lacks]}. To leave that data behind, add --forget-data ${quoteShellWord(mount.name)}`,
-      ),
-    ...conflicts.map(
-      (pairs) =>
-        `${pairs.map(({ name }) => name).join(" and ")} would both be copied to ${pairs[0]?.ofKeelson}. Run docker compose up -d first, so that the containers match the file`,
-    ),
-  ];
-}
-
-function explainContainers({ project, docker, replicas }: Situation, pairs: readonly Pair[]): string[] {
-  const isKnown = (key: string) => project.leftOut.has(key) || replicas.some(({ service }) => service === nameOf(key));
-  return [
-    ...docker.containers
-      .filter(({ isRunning, isOneOff, service }) => isRunning && (isOneOff || !isKnown(service)))
-      .map(({ name, isOneOff, service }) =>
-        isOneOff
-          ? `${name} is still running a command of docker compose run. Wait for it, or stop it`
-          : `Docker runs ${name}, but this deploy has no service ${service}. Add its file or its --profile, or stop that container`,
-      ),
-    ...listNeighbours(docker.containers, docker.others).map(
-      ({ container, network, other }) =>
-        `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
-    ),
-    ...listWriters(docker.others, pairs).map(
-      ({ name }) => `${name} belongs to another project, but can write to the same data. Stop that container first`,
-    ),
-  ];
-}
-
-function explainNothing({ site, docker }: Situation): string {
-  const projects = [...new Set(docker.others.flatMap(({ project }) => project ?? []))];
-  const remedy =
-    projects.length === 0 ? "" : ` It has these projects, which you can name with -p: ${projects.join(", ")}`;
-  return `Docker on ${site.docker.name} has no containers or volumes of the Compose project ${site.project}.${remedy}`;
-}
-
-/** Returns the paths that a replica mounts and that will have Docker's data. */
-export function listAdopted({ mounts }: Replica, paths: readonly string[]): string[] {
-  const own = mounts.flatMap(({ path }) => path ?? []);
-  return [...new Set(own.filter((path) => paths.some((one) => one === path || isBelow(path, one))))];
 }

@@ -22,3 +22,9 @@ it.each([
 ])("knows whether Docker's data may have changed if its container %s", (_, containers, expected) => {
   expect(hasRunSince(record, containers)).toBe(expected);
 });
+
+it("keeps the restart policy that an earlier attempt has turned off", () => {
+  const earlier = { ...record, containers: [remember(containerOf("db", { restart: "always" }))] };
+  expect(remember(containerOf("db"), earlier).restart).toBe("always");
+  expect(remember(containerOf("db", { restart: "on-failure" }), earlier).restart).toBe("on-failure");
+});

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { parseJsonObject } from "@keelson/types";
+import type { StoredOrigin } from "../deploy/origin.ts";
 import { CommandError } from "../io.ts";
 import type { Remembered } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
@@ -15,44 +16,53 @@ export interface TakeoverRecord {
   /**
    * - `switched`: the copies are complete, and the services may have started on them.
    * - `done`: the deploy has succeeded.
-   * - `undoing`: the deploy has failed, and Docker is about to run again.
-   * - `returning`: `destroy --to-docker` is copying the data back.
+   * - `returning`: the data is being copied back, by `destroy --to-docker` or after a failed deploy.
+   * - `returned`: Docker has the current data.
+   * - `undoing`: the deploy has failed, and Docker is about to run again. Only release 0.6.0 writes this.
    */
-  readonly phase: "switched" | "done" | "undoing" | "returning";
+  readonly phase: "switched" | "done" | "returning" | "returned" | "undoing";
   /** The SSH address of Docker's computer. Missing for this machine. */
   readonly address?: string | undefined;
   /** Docker's containers as they were before the takeover. */
   readonly containers: readonly Remembered[];
   /** In the direction of the current phase. */
   readonly copies: readonly Copy[];
-  /** The directories that had data at the start, including those that are used in place. */
+  /** The directories that came from Docker, including those that are used in place. The script rt-seed looks for them. */
   readonly paths: readonly string[];
   readonly services: readonly string[];
+  /** What the cluster is told. The script rt-forward looks for its `keepsPorts`. Missing in release 0.6.0. */
+  readonly origin?: StoredOrigin;
 }
 
-const pathOf = (project: string): string => `${DIRECTORY}/${project}.json`;
+export const locateRecord = (project: string): string => `${DIRECTORY}/${project}.json`;
+
+/** Returns the directory that keeps the data which is used in place, as it was when Docker stopped. */
+export const locateBackups = (project: string): string => `${DIRECTORY}/${project}.backup`;
 
 /** @throws CommandError */
 export async function readRecord(project: string): Promise<TakeoverRecord | undefined> {
-  const text = await readOptional(pathOf(project));
+  const text = await readOptional(locateRecord(project));
   if (text === undefined) return undefined;
   const record = parseJsonObject(text);
   if (record?.["version"] === 1) return record as unknown as TakeoverRecord;
-  throw new CommandError(`${pathOf(project)} is damaged, or a later release of fleetctl has written it`);
+  throw new CommandError(`${locateRecord(project)} is damaged, or a later release of fleetctl has written it`);
 }
 
 export async function saveRecord(project: string, record: TakeoverRecord): Promise<void> {
   await makeDirectories(DIRECTORY, 0o700);
-  await replaceFile(pathOf(project), `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o600 });
+  await replaceFile(locateRecord(project), `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o600 });
 }
 
 export async function removeRecord(project: string): Promise<void> {
-  await rm(pathOf(project), { force: true });
+  await rm(locateRecord(project), { force: true });
   await syncPath(DIRECTORY);
 }
 
-export function remember(container: DockerContainer): Remembered {
-  const { id, service, dependsOn, restart, isRunning, isOneOff, startedAt } = container;
+/** @param earlier the record of an earlier attempt, which may have turned the container's restart policy off */
+export function remember(container: DockerContainer, earlier?: TakeoverRecord): Remembered {
+  const { id, service, dependsOn, isRunning, isOneOff, startedAt } = container;
+  const original = earlier?.containers.find((one) => one.id === id)?.restart;
+  const restart = container.restart === "no" ? (original ?? "no") : container.restart;
   return { id, service, dependsOn, restart, isRunning, isOneOff, startedAt };
 }
 

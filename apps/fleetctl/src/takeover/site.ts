@@ -3,6 +3,7 @@ import { readOptional } from "@keelson/host/optional";
 import { shortenName } from "@keelson/services/definition";
 import { CommandError, type Context } from "../io.ts";
 import { type Computer, connect, THIS_MACHINE } from "./computer.ts";
+import { checkDaemon } from "./daemons.ts";
 import { Guard } from "./guard.ts";
 import { type DockerContainer, type Inventory, readInventory } from "./inventory.ts";
 
@@ -45,8 +46,9 @@ export async function openSite(
   local: Awaited<ReturnType<typeof lockMachine>>,
   address: string | undefined,
 ): Promise<Site> {
-  if (address === undefined) return { ...local, address, docker: THIS_MACHINE };
-  const docker = await connect(parts, address);
+  const docker = address === undefined ? THIS_MACHINE : await connect(parts, address);
+  await checkDaemon(docker);
+  if (address === undefined) return { ...local, address, docker };
   if ((await docker.run("cat /etc/machine-id || :")).trim() === local.machine.id)
     throw new CommandError(`${address} has the machine ID of this machine. If it is this machine, leave out --ssh`);
   const guard = parts.use(await Guard.start(docker, `/run/keelson-takeover-${local.project}.lock`));

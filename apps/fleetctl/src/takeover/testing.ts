@@ -1,4 +1,4 @@
-import type { DockerContainer, DockerMount } from "./inventory.ts";
+import type { DockerContainer, DockerMount, DockerNetwork } from "./inventory.ts";
 
 /** Returns a writable mount. A source that begins with a slash is a directory, and any other is a volume. */
 export const mountOf = (name: string, target: string, more: Partial<DockerMount> = {}): DockerMount => ({
@@ -15,6 +15,8 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   id: service,
   name: `shop-${service}-1`,
   project: "shop",
+  directory: undefined,
+  files: [],
   service,
   number: 1,
   isOneOff: false,
@@ -25,6 +27,18 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   isRunning: true,
   startedAt: "2027-01-01T10:00:00Z",
   mounts: [],
+  ports: [],
   networks: [],
+  attachments: [],
   ...more,
 });
+
+/** The default network of the project `shop`. */
+export const NETWORK: DockerNetwork = {
+  name: "shop_default",
+  driver: "bridge",
+  bridge: "br-0123456789ab",
+  subnets: ["172.18.0.0/16"],
+  hasIpv6: false,
+  address: undefined,
+};

@@ -1,137 +1,139 @@
-// `fleetctl destroy --to-docker`, the way back. It brings the newer data along, and keeps Docker's older data beside it.
-import { formatSize } from "@keelson/cli";
+// `fleetctl destroy --to-docker`, the way back. It plans anew on each attempt, and leaves alone what is used in place.
+import { posix } from "node:path";
 import { nameOf, type Project } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { isWithin } from "@keelson/volumes/copy";
+import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { CommandError, type Context } from "../io.ts";
 import { THIS_MACHINE } from "./computer.ts";
-import { formatRestore } from "./container-scripts.ts";
-import { listWriters, matchData, type Replica } from "./matching.ts";
-import { readRecord, removeRecord, saveRecord } from "./record.ts";
-import { listMounts } from "./replicas.ts";
+import { Findings } from "./findings.ts";
+import { finishReturn, handBack } from "./hand-back.ts";
+import { listWriters, matchData, type Pair } from "./matching.ts";
+import { probe } from "./paths.ts";
+import { readRecord } from "./record.ts";
+import { listMounts, type Replica } from "./replicas.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
-import { copyWhileInUse, destroyServices, retireVolumes } from "./steps.ts";
-import { type Copy, probe, Transfer } from "./transfer.ts";
+import type { Copy } from "./transfer.ts";
+
+interface Situation {
+  readonly context: Context;
+  readonly site: Site;
+  readonly project: Project;
+  readonly docker: DockerProject;
+  readonly services: readonly ServiceEntity[];
+  /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
+  readonly earlier: readonly Copy[];
+}
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
 export async function returnToDocker(context: Context, project: Project, address?: string): Promise<number> {
-  const { io } = context;
   await using parts = new AsyncDisposableStack();
   const local = await lockMachine(parts, context, project.name, "--to-docker");
   const before = await readRecord(project.name);
-  const site = await openSite(
-    parts,
-    local,
-    before?.phase === "returning" ? before.address : (address ?? before?.address),
-  );
-  const docker = await readDockerProject(site);
+  const isRepeated = before?.phase === "returning" || before?.phase === "returned";
+  const site = await openSite(parts, local, isRepeated ? before.address : (address ?? before?.address));
   const services = (await context.services.services()).filter((one) => one.project === project.name);
-  const running = docker.containers.find(({ isRunning }) => isRunning);
-  if (running !== undefined)
+  const containers = (before?.containers ?? []).map((container) => ({ ...container, isRunning: false }));
+  if (before?.phase === "returned" && services.length === 0)
+    await finishReturn(context, site, project, { ...before, containers });
+  else if (services.length === 0 && !isRepeated)
     throw new CommandError(
-      `Docker is running ${running.name}, whose data would be replaced. Stop the project there first`,
+      `the cluster has no services of ${project.name}. Deploy it again, so that its volumes are known`,
     );
-  // The units that say where the data belongs are gone if an earlier attempt has destroyed the services.
-  const copies =
-    before?.phase === "returning"
-      ? await listRemaining(before.copies)
-      : await planReturn(context, site, project, docker, services);
-  const transfer = new Transfer(THIS_MACHINE, site.docker, copies);
-  for (const [{ from, to }, bytes] of await transfer.measure(io.signal))
-    io.out(`${from} (${formatSize(bytes)}) goes to ${to} on ${site.docker.name}\n`);
-  await copyWhileInUse(context, transfer);
-  const containers = (before?.containers ?? []).filter(({ id }) => docker.containers.some((one) => one.id === id));
-  const names = services.map(({ name }) => name);
-  const record = { version: 1, address: site.address, containers, copies, paths: [], services: names } as const;
-  await saveRecord(project.name, { ...record, phase: "returning" });
-  io.out(`Destroying the services of ${project.name}\n`);
-  await destroyServices(context, names);
-  await transfer.complete(io.signal);
-  for (const path of await transfer.install()) io.out(`Docker's older data is kept in ${path}\n`);
-  await site.guard.run(formatRestore(containers.map((one) => ({ ...one, isRunning: false }))));
-  for (const path of await retireVolumes(
-    context,
-    site,
-    copies.map(({ from }) => from),
-  ))
-    io.out(`The cluster's copy is kept in ${path}\n`);
-  await removeRecord(project.name);
-  io.out(
+  else {
+    const docker = await readDockerProject(site);
+    const earlier = before?.phase === "returning" ? before.copies : [];
+    await handBack(context, site, project, {
+      version: 1,
+      phase: "returning",
+      address: site.address,
+      containers,
+      copies: await planReturn({ context, site, project, docker, services, earlier }),
+      paths: before?.paths ?? [],
+      services: services.map(({ name }) => name),
+      origin: before?.origin,
+    });
+  }
+  context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
   );
   return 0;
 }
 
-/** A directory of ours is hidden only after Docker has got its copy. */
-async function listRemaining(copies: readonly Copy[]): Promise<Copy[]> {
-  const found = await probe(
-    THIS_MACHINE,
-    copies.map(({ from }) => from),
-  );
-  return copies.filter((_, i) => found[i]?.kind !== "missing");
-}
-
-async function planReturn(
-  context: Context,
-  site: Site,
-  project: Project,
-  docker: DockerProject,
-  services: readonly ServiceEntity[],
-): Promise<Copy[]> {
-  if (services.length === 0)
-    throw new CommandError(
-      `the cluster has no services of ${project.name}. Deploy it again, so that its volumes are known`,
-    );
-  const volumes = services.flatMap((service) => service.volumes ?? []);
+async function listDeployedReplicas({ context, project, services }: Situation): Promise<Replica[]> {
   const units = await context.client.units();
-  const replicas = [...project.services.keys()].map(nameOf).flatMap((key): Replica[] => {
+  return [...project.services.keys()].map(nameOf).flatMap((key): Replica[] => {
     const service = services.find(({ name }) => name === serviceName(project.name, key));
+    const volumes = service?.volumes ?? [];
     const own = units.filter(({ name }) => service?.replicas.some(({ unit, index }) => unit === name && index > 0));
     // A job has no unit between its runs, but its named volumes are found by their names.
     if (own.length === 0)
-      return [{ service: key, index: 1, mounts: service?.volumes?.map(({ path }) => ({ target: "", path })) ?? [] }];
+      return [{ service: key, index: 1, mounts: volumes.map(({ path }) => ({ target: "", kind: "data", path })) }];
     return own.map(({ name, options }, i) => {
       const kept = volumes.filter(({ path }) => path.includes(`/${name.replace(/\.service$/, "")}/`));
-      const unnamed = kept.flatMap(({ path }) => unnamedVolumeTarget(path) ?? []);
+      const unnamed = kept.map(({ path }) => unnamedVolumeTarget(path)).filter((target) => target !== undefined);
       return { service: key, index: i + 1, mounts: listMounts(options, name, unnamed) };
     });
   });
-  const { pairs } = matchData(replicas, docker.containers, docker.volumes);
-  const sharers = (await context.services.call("listVolumes", {})).volumes
-    .filter(({ path }) => pairs.some(({ ofKeelson }) => isWithin(path, ofKeelson)))
-    .flatMap(({ usedBy }) => usedBy)
-    .filter((unit) => !services.some(({ name }) => unit.startsWith(`${name}@`)));
-  const problems = [
-    ...sharers.map((unit) => `${unit} belongs to another project, but uses the same data. Destroy its service first`),
-    ...volumes.flatMap(({ name, path, machine }) => {
-      if (machine !== site.machine.name)
-        return `${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`;
-      if (pairs.some(({ ofKeelson }) => isWithin(path, ofKeelson))) return [];
-      return `Docker has no place for ${name}. Run docker compose create with the current file first`;
-    }),
-    ...listWriters(docker.others, pairs).map(
-      ({ name }) => `${name} can write to the same data. Stop that container first`,
-    ),
-  ];
-  if (problems.length > 0) throw new CommandError([...new Set(problems)].join("\n"));
-  const [sources, targets] = await Promise.all([
-    probe(
-      THIS_MACHINE,
-      pairs.map(({ ofKeelson }) => ofKeelson),
-    ),
-    probe(
-      site.docker,
-      pairs.map(({ ofDocker }) => ofDocker),
-    ),
-  ]);
-  return pairs.flatMap(({ name }, i) => {
-    const [from, to] = [sources[i], targets[i]];
-    if (from === undefined || to === undefined || from.kind === "missing" || from.kind === "other") return [];
-    if (site.address === undefined && from.path === to.path) return [];
-    if (to.isMountPoint)
-      throw new CommandError(`${to.path} is a mount point, and cannot be replaced. Use a directory inside it`);
-    return { name, from: from.path, to: to.path, isFile: from.kind === "file" };
-  });
+}
+
+/** @throws CommandError with all problems */
+async function planReturn(situation: Situation): Promise<Copy[]> {
+  const { site, docker, earlier } = situation;
+  const findings = new Findings();
+  const { pairs } = matchData(await listDeployedReplicas(situation), docker.containers, docker.volumes);
+  const running = docker.containers.find(({ isRunning }) => isRunning);
+  if (running !== undefined)
+    findings.refuse(`Docker is running ${running.name}, whose data would be replaced. Stop the project there first`);
+  for (const { name } of listWriters(docker.others, pairs))
+    findings.refuse(`${name} can write to the same data. Stop that container first`);
+  await checkVolumes(situation, pairs, findings);
+  const copies = new Map(earlier.map((copy) => [copy.from, copy]));
+  for (const pair of pairs) {
+    const copy = await planCopy(site, pair, findings);
+    if (copy !== undefined) copies.set(copy.from, copy);
+  }
+  for (const { name, from } of earlier)
+    if ((await probe(THIS_MACHINE, from)).kind === "missing")
+      findings.refuse(`${name} is no longer at ${from}. Bring it back to this machine (see: fleetctl volume list)`);
+  findings.check();
+  return [...copies.values()];
+}
+
+/** Each volume of the services must be here, and must have a place under Docker. */
+async function checkVolumes(situation: Situation, pairs: readonly Pair[], findings: Findings): Promise<void> {
+  const { context, site, docker, services, earlier } = situation;
+  const mounted = docker.containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
+  const places = [...pairs.map(({ ofKeelson }) => ofKeelson), ...earlier.map(({ from, link }) => link ?? from)];
+  const hasPlace = (path: string) => places.some((place) => isWithin(path, place));
+  for (const { name, path, machine } of services.flatMap((service) => service.volumes ?? []))
+    if (machine !== site.machine.name)
+      findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
+    else if (!hasPlace(path) && !(site.address === undefined && mounted.includes(path)))
+      findings.refuse(`Docker has no place for ${name}. Run docker compose create with the current file first`);
+  const shared = (await context.services.call("listVolumes", {})).volumes.filter(({ path }) => hasPlace(path));
+  for (const unit of shared.flatMap(({ usedBy }) => usedBy))
+    if (!services.some(({ name }) => unit.startsWith(`${name}@`)))
+      findings.refuse(`${unit} belongs to another project, but uses the same data. Destroy its service first`);
+}
+
+async function planCopy(
+  site: Site,
+  { name, ofDocker, ofKeelson }: Pair,
+  findings: Findings,
+): Promise<Copy | undefined> {
+  const from = await probe(THIS_MACHINE, ofKeelson);
+  const to = await probe(site.docker, ofDocker);
+  const isHere = site.address === undefined;
+  if (isHere && from.path === to.path) return undefined;
+  if (isHere && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)))
+    findings.refuse(
+      `Docker would mount ${ofDocker}, but the data is in ${ofKeelson}. Run docker compose create in the project's original directory`,
+    );
+  if (from.kind === "missing" || from.kind === "other") return undefined;
+  if (to.isMountPoint)
+    findings.refuse(`${to.path} is a mount point, and cannot be replaced. Use a directory inside it`);
+  const link = from.path === ofKeelson ? undefined : ofKeelson;
+  return { name, from: from.path, to: to.path, isFile: from.kind === "file", link };
 }

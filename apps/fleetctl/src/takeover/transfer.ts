@@ -1,7 +1,17 @@
 // Copies data between Docker and Keelson, in either direction. A copy grows beside its place, and is renamed only when it is complete.
 import { posix } from "node:path";
 import { formatErrorChain } from "@keelson/types";
-import { copyChanges, isBelow, type Listing, listFiles, preCopy, type View, whileRoom } from "@keelson/volumes/copy";
+import {
+  copyChanges,
+  DisturbedError,
+  escapePattern,
+  isBelow,
+  type Listing,
+  listFiles,
+  preCopy,
+  type View,
+  whileRoom,
+} from "@keelson/volumes/copy";
 import { CommandError } from "../io.ts";
 import type { Computer } from "./computer.ts";
 
@@ -12,35 +22,23 @@ export interface Copy {
   readonly from: string;
   readonly to: string;
   readonly isFile: boolean;
+  /** The link under which the cluster knows its side of the copy, if that is on another disk. */
+  readonly link?: string;
+  /** Set if `to` holds the project, in which a shell may stand. These paths inside it are left alone. */
+  readonly projectFiles?: readonly string[];
 }
-
-export interface Probe {
-  /** The path without links. */
-  readonly path: string;
-  readonly kind: "directory" | "empty directory" | "file" | "missing" | "other";
-  readonly isMountPoint: boolean;
-}
-
-const PROBE = `for given; do
-  path=$(realpath -m -- "$given") mount=
-  if [ -f "$path" ]; then kind=file; elif [ ! -e "$path" ]; then kind=missing; elif [ ! -d "$path" ]; then kind=other
-  elif [ -n "$(ls -AU "$path" | head -c 1)" ]; then kind=directory; else kind='empty directory'; fi
-  if mountpoint -q "$path"; then mount=1; fi
-  printf '%s\\0' "$path" "$kind" "$mount"
-done`;
 
 /** Moves $1 to $2 unless it is an empty directory, and prints $2 if it did. */
 const SET_ASIDE = `if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then mv -T "$1" "$2"; sync "\${1%/*}/" "\${2%/*}/"; echo "$2"; fi`;
 
-/** Returns what a computer has at some paths. @throws CommandError */
-export async function probe(computer: Computer, paths: readonly string[]): Promise<Probe[]> {
-  const words = (await computer.run(PROBE, paths)).split("\0");
-  return paths.map((_, i) => ({
-    path: words[3 * i] ?? "",
-    kind: words[3 * i + 1] as Probe["kind"],
-    isMountPoint: words[3 * i + 2] === "1",
-  }));
-}
+/** Makes $1 equal to $3 without replacing the directory itself. What it replaces goes to $2, and the user's newer files stay. */
+const MERGE = `[ -e "$3" ] || exit 0
+to=$1 aside=$2 incoming=$3; shift 3
+rsync -aAXH --numeric-ids --modify-window=-1 --update --delete --backup --backup-dir="$aside" "$@" "$incoming/" "$to/"
+sync --file-system "$to"; rm -rf --one-file-system "$incoming"
+if [ -e "$aside" ]; then echo "$aside"; fi`;
+
+const LINK = `[ -h "$2" ] || { mkdir -p "\${2%/*}"; ln -sT "$1" "$2"; sync "\${2%/*}"; }`;
 
 const formatNow = (): string => new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
 
@@ -55,8 +53,11 @@ export class Transfer {
   readonly #source: Computer;
   readonly #target: Computer;
   readonly #listings = new Map<Copy, Listing>();
+  readonly #isShared: boolean;
 
-  constructor(source: Computer, target: Computer, copies: readonly Copy[]) {
+  /** @param isShared whether the server's own jobs may keep writing to the data, so that the copy may miss their changes */
+  constructor(source: Computer, target: Computer, copies: readonly Copy[], { isShared = false } = {}) {
+    this.#isShared = isShared;
     this.#source = source;
     this.#target = target;
     this.copies = copies.toSorted((a, b) => (a.to < b.to ? -1 : 1));
@@ -84,9 +85,13 @@ export class Transfer {
 
   /** Copies what has changed, while nothing writes to the data. The copies are durable afterwards. @throws CommandError */
   async complete(signal: AbortSignal): Promise<void> {
-    await this.#forEach(signal, (copy, { baseline }, guarded) =>
-      copyChanges(this.#viewOf(copy), this.#destinationOf(copy), baseline, guarded),
-    );
+    await this.#forEach(signal, async (copy, { baseline }, guarded) => {
+      try {
+        await copyChanges(this.#viewOf(copy), this.#destinationOf(copy), baseline, guarded);
+      } catch (error) {
+        if (!(error instanceof DisturbedError && this.#isShared)) throw error;
+      }
+    });
   }
 
   /** Puts the complete copies into their places. It can be repeated. Returns where it has kept what was there. @throws CommandError */
@@ -95,9 +100,16 @@ export class Transfer {
     const kept: string[] = [];
     for (const copy of this.copies) {
       const aside = this.#beside(copy, `replaced-${formatNow()}`);
-      kept.push((await this.#target.run(script, [copy.to, aside, this.#incomingOf(copy)])).trim());
+      const excluded = copy.projectFiles?.map((path) => `--exclude=/${escapePattern(path)}`);
+      const args = [copy.to, aside, this.#incomingOf(copy), ...(excluded ?? [])];
+      kept.push((await this.#target.run(excluded === undefined ? script : MERGE, args)).trim());
     }
     return kept.filter((path) => path !== "");
+  }
+
+  /** Creates the links to the copies that are on other disks. It can be repeated. */
+  async link(): Promise<void> {
+    for (const { to, link } of this.copies) if (link !== undefined) await this.#target.run(LINK, [to, link]);
   }
 
   /** Deletes the copies that have not been installed. */
@@ -127,7 +139,7 @@ export class Transfer {
   }
 
   #viewOf({ from, isFile }: Copy): View {
-    return { path: from, isFile, mounts: [], excluded: [], remote: this.#source.remote };
+    return { path: from, isFile, mounts: [from], excluded: [], remote: this.#source.remote };
   }
 
   #destinationOf(copy: Copy) {

@@ -39,7 +39,7 @@ await saveRecord("shop", {
   version: 1,
   phase: "switched",
   address: "root@old.example.com",
-  containers: containers.map(remember),
+  containers: containers.map((container) => remember(container)),
   copies: transfer.copies,
   paths: copies.map(({ to }) => to),
   services: ["shop-db", "shop-migrate", "shop-web"],

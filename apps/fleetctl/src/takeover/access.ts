@@ -1,0 +1,108 @@
+// Checks that a takeover changes nobody's access: the same ports on the same addresses, under the same firewall rules.
+import { judgeAdmission } from "@keelson/machine-guard/core";
+import { parseJsonObject } from "@keelson/types";
+import { type Computer, THIS_MACHINE } from "./computer.ts";
+import type { Findings } from "./findings.ts";
+import {
+  admitsEverybody,
+  forwardsAll,
+  hasDockerChain,
+  listDockerOnly,
+  readIptablesRules,
+  readNftablesRules,
+} from "./firewall-rules.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { listNeighbours, listSuccessions } from "./matching.ts";
+import type { Situation } from "./plan.ts";
+import { comparePorts, isLoopback } from "./ports.ts";
+
+const INGRESS_PORTS = [80, 443];
+
+/** A computer without one of these programs has no rules of that kind. */
+const PRINT = `print() { if command -v "$1" >/dev/null; then "$@"; fi; printf '\\0'; }
+print iptables-save; print ip6tables-save; print nft --stateless list ruleset; print nft --json list ruleset
+cat /proc/net/if_inet6 2>/dev/null || :`;
+
+async function readFirewall(computer: Computer) {
+  const [ip = "", ip6 = "", nft = "", json = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
+  // The fourth field is the scope, which is 00 for an address that other hosts can reach.
+  const hasIpv6 = /^\S+ \S+ \S+ 00 \S+ +(?!docker|br-|\s)/m.test(addresses);
+  return { ip, ip6, nft, json, hasIpv6, rules: readIptablesRules(ip) };
+}
+type Firewall = Awaited<ReturnType<typeof readFirewall>>;
+
+const isPublic = ({ ports }: DockerContainer): boolean => ports.some(({ address }) => !isLoopback(address));
+
+/** Notes each port of the project as kept, or as a problem. */
+export async function checkAccess(situation: Situation, findings: Findings): Promise<void> {
+  const { site, project, docker, replicas } = situation;
+  const successions = listSuccessions(replicas, docker.containers);
+  const moving = successions.map(({ container }) => container);
+  const leftOut = docker.containers.filter(({ service }) => project.leftOut.has(service));
+  checkNetworks(situation, moving, findings);
+  if (docker.containers.every(({ attachments, ports }) => attachments.length + ports.length === 0)) return;
+
+  const isElsewhere = site.address !== undefined;
+  const theirs = await readFirewall(site.docker);
+  const ours = isElsewhere ? await readFirewall(THIS_MACHINE) : theirs;
+  const networks = [...docker.containers, ...docker.others].flatMap(({ attachments }) => attachments);
+  for (const one of successions) comparePorts(one, { hasIpv6: theirs.hasIpv6, isElsewhere, networks }, findings);
+  for (const container of leftOut) checkIngress(container, theirs, ours, findings);
+
+  const exposed = [...moving, ...leftOut].find(isPublic);
+  const usesNftables = theirs.nft.includes("table ip docker-bridges") && forwardsAll(theirs.ip);
+  if (exposed !== undefined && !hasDockerChain(theirs.ip) && !usesNftables)
+    findings.refuse(
+      `Docker on ${site.docker.name} has not put its rules into iptables, so the ports of ${exposed.name} meet other firewall rules than they would afterwards. If the firewall was reloaded, restart Docker. Otherwise remove the ports for the takeover, and add them again with mode: ingress`,
+    );
+  const rules = [...theirs.rules, ...readNftablesRules(theirs.nft)];
+  const attached = moving.flatMap(({ attachments }) => attachments);
+  for (const { chain, text } of isElsewhere ? [] : listDockerOnly(rules, attached))
+    findings.refuse(
+      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}\nAdd the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
+    );
+  if (isElsewhere && moving.some(isPublic)) checkCopiedRules(theirs, ours, findings);
+}
+
+function checkNetworks({ docker }: Situation, moving: readonly DockerContainer[], findings: Findings): void {
+  for (const { container, network, other } of listNeighbours(docker.containers, docker.others))
+    findings.refuse(
+      `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
+    );
+  for (const container of moving)
+    for (const { name, driver } of container.attachments.filter((network) => network.driver !== "bridge"))
+      findings.refuse(
+        `${container.name} has an address in the ${driver} network ${name}, which Keelson cannot keep. Publish its ports instead, or accept this with: docker network disconnect ${name} ${container.name}`,
+      );
+}
+
+/** The ingress replaces a proxy that is left out. It listens on the machine itself, so other rules apply to it. */
+function checkIngress({ name, ports }: DockerContainer, theirs: Firewall, ours: Firewall, findings: Findings): void {
+  for (const { port = 0, protocol } of ports) {
+    if (protocol !== "tcp" || !INGRESS_PORTS.includes(port)) {
+      findings.plan(`close port ${port}/${protocol} of ${name}`);
+      continue;
+    }
+    const admitted = judgeAdmission({ nft: parseJsonObject(ours.json), ip: ours.ip, ip6: ours.ip6 }, [port]);
+    const wasOpen = admitsEverybody(theirs.rules, port);
+    if (admitted === "nobody" || (wasOpen && admitted === "some"))
+      findings.refuse(
+        `port ${port} of ${name} bypasses the firewall's rules for incoming connections, but the ingress does not. Open it first, for example with: ufw allow ${port}/tcp`,
+      );
+    else if (!wasOpen && admitted === "everybody")
+      findings.refuse(
+        `the chain DOCKER-USER restricts port ${port} of ${name}, but does not apply to the ingress. Add the same restriction to the firewall's rules for incoming connections`,
+      );
+    else findings.plan(`serve port ${port} with the ingress, in place of ${name}`);
+  }
+}
+
+/** A firewall does not move with the application. */
+function checkCopiedRules(theirs: Firewall, ours: Firewall, findings: Findings): void {
+  const own = theirs.rules.filter(({ chain, text }) => chain === "DOCKER-USER" && text !== "-A DOCKER-USER -j RETURN");
+  const normalize = (text: string) => text.replaceAll(/ (-[io]) \S+/g, " $1");
+  for (const { text } of own.filter((rule) => !ours.rules.some((one) => normalize(one.text) === normalize(rule.text))))
+    findings.refuse(
+      `this machine lacks a firewall rule that guards Docker's ports: ${text}\nCreate the chain with iptables -N DOCKER-USER, add the rule, and have both restored at each boot`,
+    );
+}

@@ -1,0 +1,154 @@
+// Decides for each of Docker's mounts whether it is copied, used in place, left out or refused.
+import { posix } from "node:path";
+import { readMountTable } from "@keelson/host/proc";
+import { quoteShellWord } from "@keelson/types";
+import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
+import { isBelow, isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { THIS_MACHINE } from "./computer.ts";
+import { placeCopy } from "./disks.ts";
+import type { Findings } from "./findings.ts";
+import { isInDataRoot } from "./inventory.ts";
+import { listSuccessions, listWriters, matchData, nameMount, type OtherMount, type Pair } from "./matching.ts";
+import { hasFiles, hasSameFiles, type Probe, probe } from "./paths.ts";
+import type { Situation } from "./plan.ts";
+import { locateBackups } from "./record.ts";
+import type { Copy } from "./transfer.ts";
+
+export interface DataPlan {
+  readonly copies: readonly Copy[];
+  /** The copies that are kept of what the services will write to in place. */
+  readonly backups: readonly Copy[];
+  /** Our directories that will have Docker's data, as copies or in place. */
+  readonly paths: readonly string[];
+}
+
+const UPDATE = "Run docker compose up -d first, so that the containers match the file";
+
+export async function planData(situation: Situation, findings: Findings): Promise<DataPlan> {
+  const { site, docker, replicas } = situation;
+  const { pairs, others, conflicts } = matchData(replicas, docker.containers, docker.volumes);
+  const copies: Copy[] = [];
+  const inPlace: Pair[] = [];
+  for (const pair of pairs) {
+    const { name, ofDocker, ofKeelson } = pair;
+    const from = await probe(site.docker, ofDocker);
+    const to = await probe(THIS_MACHINE, ofKeelson);
+    const isMounted = docker.containers.some((one) => one.isRunning && one.mounts.some((m) => m.source === ofDocker));
+    // Docker creates a missing directory when it first starts a container.
+    if (from.kind === "missing" && (isMounted || to.kind !== "missing"))
+      findings.refuse(`${name} was moved or deleted after Docker had mounted it. Put it back`);
+    else if (site.address === undefined && from.path === to.path) inPlace.push(pair);
+    else if (from.kind === "other") findings.refuse(`${name} is neither a directory nor a file. Remove its mount`);
+    else if (from.kind === "missing") findings.plan(`create ${ofKeelson}, since ${name} does not exist yet`);
+    else copies.push(planCopy(situation, pair, from, to, findings));
+  }
+  for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
+  const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
+  for (const other of others) await judgeOther(situation, other, findings);
+  for (const rivals of conflicts)
+    findings.refuse(
+      `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
+    );
+  for (const { name } of listWriters(docker.others, pairs))
+    findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
+  checkNewMounts(situation, findings);
+  return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
+}
+
+/** What is used in place has no second copy, so the takeover makes one of everything that a container may write to. */
+async function planBackups({ site, docker }: Situation, inPlace: readonly Pair[], findings: Findings): Promise<Copy[]> {
+  const store = locateBackups(site.project);
+  const backups = new Map<string, Copy>();
+  for (const { source, isWritable } of docker.containers.flatMap(({ mounts }) => mounts)) {
+    if (source === undefined || !isWritable || !inPlace.some(({ ofDocker }) => isWithin(source, ofDocker))) continue;
+    const found = await probe(THIS_MACHINE, source);
+    if (isWithin(store, found.path))
+      findings.refuse(`${source} contains Keelson's own files, and so cannot be backed up first. Add --no-backup`);
+    else if (hasFiles(found))
+      backups.set(found.path, {
+        name: source,
+        from: found.path,
+        to: store + found.path,
+        isFile: found.kind === "file",
+      });
+  }
+  return [...backups.values()].filter(({ from }) => !backups.keys().some((other) => isBelow(from, other)));
+}
+
+function planCopy(situation: Situation, pair: Pair, from: Probe, to: Probe, findings: Findings): Copy {
+  const { name, ofKeelson } = pair;
+  const users = situation.volumes
+    .filter(({ path }) => isWithin(path, ofKeelson) || isWithin(ofKeelson, path))
+    .flatMap(({ usedBy }) => usedBy);
+  if (users.length > 0) findings.refuse(`${name} would replace ${ofKeelson}, which ${users.join(" and ")} uses`);
+  else if (to.isMountPoint)
+    findings.refuse(`${name} cannot replace ${ofKeelson}, which is a mount point. Use a directory inside it`);
+  else if (hasFiles(to) && !situation.earlier.includes(ofKeelson))
+    findings.refuse(
+      `${name} would replace ${ofKeelson}, which already has files. Move them away, or delete them with fleetctl volume rm`,
+    );
+  const copy = { name, from: from.path, to: to.path, isFile: from.kind === "file" };
+  // Only a named volume can be a link. If its place exists, the user has chosen that.
+  const isNew = to.kind === "missing" && isBelow(to.path, VOLUME_DIRECTORY) && !unnamedVolumeTarget(to.path);
+  if (situation.site.address !== undefined || !isNew || !isInDataRoot(pair.ofDocker)) return copy;
+  const place = placeCopy(readMountTable(), from.path, to.path);
+  if (place === undefined)
+    findings.refuse(
+      `${name} is on a disk that has only Docker's directory, so its copy would move to another disk. Choose the place: create ${ofKeelson} as an empty directory, or as a link to one`,
+    );
+  return place === undefined || place === to.path ? copy : { ...copy, to: place, link: ofKeelson };
+}
+
+/** Judges a mount that does not become a volume of the cluster. */
+async function judgeOther(situation: Situation, other: OtherMount, findings: Findings): Promise<void> {
+  const { site, forgetData } = situation;
+  const { container, mount, counterpart } = other;
+  const name = nameMount(container, mount);
+  const place = `${name} at ${mount.target} of ${container.service}`;
+  const refuse = (reason: string) => {
+    if (forgetData.includes(mount.name) || forgetData.includes(name)) findings.plan(`leave ${place} behind`);
+    else
+      findings.refuse(
+        `${container.name} has ${name} at ${mount.target}, but ${reason}. To go on without that data, add --forget-data ${quoteShellWord(name)}`,
+      );
+  };
+  if (counterpart?.kind === "device" && mount.source === undefined)
+    return findings.plan(`mount ${place} from its server`);
+  if (mount.source === undefined)
+    return refuse(
+      `it is no directory of ${site.docker.name}. Stop the container, and bring the data along with: docker cp ${container.name}:${mount.target}/. - | fleetctl volume import VOLUME`,
+    );
+  const theirs = await probe(site.docker, mount.source);
+  if (counterpart?.kind === "machine") {
+    const ours = await probe(THIS_MACHINE, counterpart.path);
+    const isMoved = site.address === undefined ? ours.path !== theirs.path : !hasFiles(ours);
+    if (isMoved && hasFiles(theirs))
+      return refuse(`the service would get ${counterpart.path} of this machine. Copy the files there`);
+    return findings.plan(`use ${counterpart.path} where it is`);
+  }
+  if (counterpart?.kind === "sent") {
+    if (await isSentUnchanged(situation, other, mount.source)) return findings.plan(`send ${place} with each deploy`);
+    return refuse("the files that this deploy would send differ. Copy them into the project here");
+  }
+  if (!mount.isWritable || isScratchPath(mount.target) || !hasFiles(theirs)) return findings.plan(`leave out ${place}`);
+  if (other.isSurplus) return refuse("the file has fewer replicas than Docker has containers. Raise deploy.replicas");
+  refuse("the file keeps nothing there. Add a mount to the file");
+}
+
+async function isSentUnchanged({ site, project }: Situation, { container, mount }: OtherMount, source: string) {
+  if (mount.target === "/etc/localtime" || container.directory === undefined) return !mount.isVolume;
+  const local = posix.resolve(project.directory, posix.relative(container.directory, source));
+  return (site.address === undefined && local === source) || (await hasSameFiles(site.docker, source, local));
+}
+
+/** A mount that only the file has would start empty, and would hide whatever the container has written there. */
+function checkNewMounts({ docker, replicas }: Situation, findings: Findings): void {
+  for (const { container, replica } of listSuccessions(replicas, docker.containers))
+    for (const { target, kind, path } of replica.mounts) {
+      if (kind !== "data" || isScratchPath(target) || unnamedVolumeTarget(path) !== undefined) continue;
+      if (!container.mounts.some((mount) => mount.target === target))
+        findings.refuse(
+          `the file mounts ${path} at ${target}, but ${container.name} does not. Remove that mount until after the takeover, or save any files that the container has there and run docker compose up -d`,
+        );
+    }
+}

@@ -1,0 +1,32 @@
+// Keeps a volume on its disk, if the user has given Docker another one than the system's. This function is pure.
+import { posix } from "node:path";
+import type { Mount } from "@keelson/host/proc";
+import { isBelow, isWithin } from "@keelson/volumes/copy";
+
+/** At the top of such a disk. */
+const STORE = "keelson-volumes";
+
+function findMount(mounts: readonly Mount[], path: string): Mount | undefined {
+  const above = mounts.filter(({ mount }) => isWithin(path, mount));
+  return above.toSorted((a, b) => a.mount.length - b.mount.length).at(-1);
+}
+
+/**
+ * Returns the directory for the copy of one of Docker's volumes. Returns undefined if its disk has no place outside of
+ * Docker's own directory, which is deleted with Docker.
+ *
+ * @param from the volume's directory, which is `DATA-ROOT/volumes/NAME/_data`
+ * @param to the usual place of the copy
+ */
+export function placeCopy(mounts: readonly Mount[], from: string, to: string): string | undefined {
+  const dataRoot = posix.resolve(from, "../../..");
+  const disk = findMount(mounts, from);
+  const isOfSystem = mounts.some(({ number, mount }) => number === disk?.number && isWithin(to, mount));
+  if (disk === undefined || isOfSystem) return to;
+  const onDisk = posix.join(disk.root, posix.relative(disk.mount, from));
+  const outer = mounts.find(
+    ({ number, root, mount, isReadOnly }) =>
+      number === disk.number && !isReadOnly && isBelow(onDisk, root) && !isWithin(mount, dataRoot),
+  );
+  return outer && posix.join(outer.mount, STORE, posix.basename(to));
+}

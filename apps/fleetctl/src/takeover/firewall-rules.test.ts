@@ -1,0 +1,64 @@
+import { expect, it } from "vitest";
+import {
+  admitsEverybody,
+  hasDockerChain,
+  listDockerOnly,
+  readIptablesRules,
+  readNftablesRules,
+} from "./firewall-rules.ts";
+import { NETWORK } from "./testing.ts";
+
+const { bridge } = NETWORK;
+
+/** Returns the rules of Docker 26 and 28, with those of an administrator. */
+const save = (...rules: readonly string[]) => `*raw
+-A PREROUTING -d 172.18.0.2/32 ! -i ${bridge} -j DROP
+*filter
+-A FORWARD -j DOCKER-USER
+-A FORWARD -o ${bridge} -j DOCKER
+-A DOCKER -d 172.18.0.2/32 ! -i ${bridge} -o ${bridge} -p tcp -m tcp --dport 80 -j ACCEPT
+${rules.map((rule) => `-A ${rule}`).join("\n")}
+*nat
+-A POSTROUTING -s 172.18.0.0/16 ! -o ${bridge} -j MASQUERADE
+`;
+
+it.for<[string[], number]>([
+  [[], 0],
+  [["DOCKER-USER -i eth0 -p tcp -m conntrack --ctorigdstport 8080 -j DROP"], 0],
+  [["DOCKER-USER -d 172.16.0.0/12 -j DROP", "INPUT -i docker0 -j ACCEPT"], 0],
+  [['INPUT -m comment --comment "not 172.18.0.1" -j ACCEPT'], 0],
+  [["DOCKER-USER -s 172.16.0.0/12 -j RETURN", "DOCKER-USER -d 172.18.0.2/32 -j DROP"], 1],
+  [["DOCKER-USER -o br-+ -j DROP", "ufw-user-input -s 172.18.0.0/16 -j ACCEPT"], 2],
+  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -o rkt+ -j DROP"], 0],
+  [["INPUT -s 172.18.0.0/16 -j ACCEPT", "INPUT -s 172.16.0.0/16 -j ACCEPT"], 0],
+])("finds among %j %i rules that apply only to Docker", ([rules, count]) => {
+  expect(listDockerOnly(readIptablesRules(save(...rules)), [NETWORK])).toHaveLength(count);
+});
+
+it.for<[string, string, number]>([
+  ["inet filter", 'oifname "br-*" drop', 1],
+  ["inet filter", 'iifname { "br-*", "rkt*" } accept', 0],
+  ["inet filter", "ip daddr 172.18.0.2-172.18.0.9 drop", 1],
+  ["ip filter", 'oifname "br-*" drop', 0],
+])("finds in the table %s with %s %i rules that apply only to Docker", ([table, rule, count]) => {
+  const text = `table ${table} {\n\tchain forward {\n\t\t${rule}\n\t}\n}\n`;
+  expect(listDockerOnly(readNftablesRules(text), [NETWORK])).toHaveLength(count);
+});
+
+const UFW_DOCKER = ["DOCKER-USER -j ufw-user-forward", "DOCKER-USER -d 172.16.0.0/12 -j deny", "deny -j DROP"];
+
+it.for<[string[], boolean]>([
+  [["DOCKER-USER -j RETURN"], true],
+  [["DOCKER-USER -p tcp -m conntrack --ctorigdstport 5432 -j DROP"], true],
+  [["DOCKER-USER -s 192.0.2.0/24 -j RETURN", "DOCKER-USER -i eth0 -p tcp -m multiport --dports 80,443 -j DROP"], false],
+  [["DOCKER-USER -p tcp -m tcp ! --dport 22 -j DROP"], false],
+  [UFW_DOCKER, false],
+  [[...UFW_DOCKER, "ufw-user-forward -p tcp -m tcp --dport 80 -j ACCEPT"], true],
+])("tells whether %j admit everybody to port 80: %s", ([rules, isOpen]) => {
+  expect(admitsEverybody(readIptablesRules(save(...rules)), 80)).toBe(isOpen);
+});
+
+it("notices a Docker that does not manage iptables", () => {
+  expect(hasDockerChain(save())).toBe(true);
+  expect(hasDockerChain("*filter\n:FORWARD DROP [0:0]\n:DOCKER-USER - [0:0]\n")).toBe(false);
+});

@@ -1,0 +1,124 @@
+// Finds the rules of a firewall that would treat our containers differently from Docker's. These functions are pure.
+import type { DockerNetwork } from "./inventory.ts";
+
+/** A rule of the administrator. Rules of one `chain` are compared with each other. */
+export interface Rule {
+  readonly chain: string;
+  readonly text: string;
+}
+
+/** Stands for the bridges and the addresses of Keelson's containers. */
+const OURS = { bridge: "rkt-project", subnet: "172.16.0.0/16" };
+const JUMP = "-A FORWARD -j DOCKER-USER";
+/** Tables that iptables, Docker and Keelson write. */
+const FOREIGN_TABLE = /^(?:ip6? (?:filter|nat|raw|mangle|security|docker-bridges)|\w+ (?:fleet|keelson)\S*|ip6 .*)$/;
+
+const removeComment = (line: string): string => line.replace(/ (?:-m comment --)?comment ("(?:\\.|[^"\\])*"|\S+)/, "");
+
+/** Reports whether forwarded packets pass the chain DOCKER-USER, as they do while Docker manages iptables. */
+export const hasDockerChain = (iptables: string): boolean => iptables.split("\n").includes(JUMP);
+
+/** Reports whether iptables lets all packets be forwarded. */
+export const forwardsAll = (iptables: string): boolean =>
+  !/^:FORWARD DROP|^-A FORWARD (?!.*-j ACCEPT$)/m.test(iptables);
+
+/** Returns the administrator's rules in the output of iptables-save. */
+export function readIptablesRules(text: string): Rule[] {
+  const rules: Rule[] = [];
+  let table = "";
+  let isAfterJump = false;
+  for (const line of text.split("\n")) {
+    if (line.startsWith("*")) table = line.slice(1);
+    const chain = /^-A (\S+)/.exec(line)?.[1];
+    if (chain === undefined) continue;
+    isAfterJump ||= line === JUMP;
+    const isOfDocker =
+      /^DOCKER(?!-USER$)/.test(chain) ||
+      // Neither Docker's packets nor ours get any further than that.
+      (table === "filter" && chain === "FORWARD" && (isAfterJump || !hasDockerChain(text))) ||
+      (table === "nat" && line.endsWith("-j MASQUERADE")) ||
+      (table === "raw" && /^-A PREROUTING -d \S+ ! -i \S+ .*-j DROP$/.test(line));
+    if (!isOfDocker && !chain.startsWith("CNI-")) rules.push({ chain, text: removeComment(line) });
+  }
+  return rules;
+}
+
+/** Returns the administrator's rules, and the elements of their sets, in the output of `nft --stateless list ruleset`. */
+export function readNftablesRules(text: string): Rule[] {
+  const rules: Rule[] = [];
+  let table = "";
+  let chain = "";
+  for (const line of text.split("\n").map((one) => one.trim())) {
+    const [, kind, name = ""] = /^(table|chain|set|map) (.*) \{$/.exec(line) ?? [];
+    if (kind === "table") table = name;
+    else if (kind !== undefined) chain = `${table} ${name}`;
+    else if (!FOREIGN_TABLE.test(table)) rules.push({ chain, text: removeComment(line) });
+  }
+  return rules;
+}
+
+function parseRange(text: string): { first: number; last: number } | undefined {
+  const toNumber = (address: string) => address.split(".").reduce((sum, part) => 256 * sum + Number(part), 0);
+  const [, from, length = "32", to] = /^(\d+(?:\.\d+){3})(?:\/(\d+)|-([\d.]+)|:\d+)?$/.exec(text) ?? [];
+  if (from === undefined) return undefined;
+  const first = toNumber(from);
+  return { first, last: to === undefined ? first + 2 ** (32 - Number(length)) - 1 : toNumber(to) };
+}
+
+function isInterface(word: string, bridge: string): boolean {
+  return /.[+*]$/.test(word) ? bridge.startsWith(word.slice(0, -1)) : word === bridge;
+}
+
+function isOfDocker(word: string, networks: readonly DockerNetwork[]): boolean {
+  const range = parseRange(word);
+  if (range === undefined) return networks.some(({ bridge }) => isInterface(word, bridge));
+  const subnets = networks.flatMap((network) => network.subnets).map(parseRange);
+  return subnets.some((subnet) => subnet !== undefined && subnet.first <= range.last && range.first <= subnet.last);
+}
+
+function isOurs(word: string): boolean {
+  const range = parseRange(word);
+  const own = parseRange(OURS.subnet);
+  if (range === undefined || own === undefined) return isInterface(word, OURS.bridge);
+  return range.first <= own.first && own.last <= range.last;
+}
+
+/** Returns the rules that name a bridge or an address of some networks, unless the same rule exists for our containers. */
+export function listDockerOnly(rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] {
+  const split = ({ text }: Rule) => text.split(/[\s",{}]+/);
+  const generalize = (rule: Rule) =>
+    [rule.chain, ...split(rule).map((word) => (isOurs(word) || isOfDocker(word, networks) ? "@" : word))].join(" ");
+  const adapted = new Set(rules.filter((rule) => split(rule).some(isOurs)).map(generalize));
+  return rules.filter(
+    (rule) => split(rule).some((word) => isOfDocker(word, networks)) && !adapted.has(generalize(rule)),
+  );
+}
+
+/** Reports whether the rules in DOCKER-USER certainly admit every client to a TCP port. */
+export function admitsEverybody(rules: readonly Rule[], port: number): boolean {
+  const follow = (chain: string): "accept" | "return" | "restrict" => {
+    for (const { text } of rules.filter((rule) => rule.chain === chain)) {
+      const [, conditions = "", target = ""] = /^-A \S+(.*?)(?: -[jg] (\S+).*)?$/.exec(text) ?? [];
+      if (["", "LOG"].includes(target) || isForOthers(conditions, port)) continue;
+      const isForAll =
+        conditions.replaceAll(/ -p tcp| -m (?:tcp|multiport|conntrack)| --\w*d(?:st)?ports? \S+/g, "") === "";
+      if (target === "ACCEPT" && isForAll) return "accept";
+      if (target === "RETURN" && isForAll) return "return";
+      if (target === "ACCEPT" || target === "RETURN") continue;
+      const result = target === "DROP" || target === "REJECT" ? "restrict" : follow(target);
+      if (result === "restrict" || (result === "accept" && isForAll)) return result;
+    }
+    return "return";
+  };
+  return follow("DOCKER-USER") !== "restrict";
+}
+
+function isForOthers(conditions: string, port: number): boolean {
+  if (/(?<!!) (?:-p udp|--ctstate INVALID)(?: |$)/.test(conditions)) return true;
+  const ranges = /(?<!!) --\w*d(?:st)?ports? (\S+)/.exec(conditions)?.[1]?.split(",");
+  const contains = (range: string) => {
+    const [first = 0, last = first] = range.split(":").map(Number);
+    return first <= port && port <= last;
+  };
+  return ranges !== undefined && !ranges.some(contains);
+}

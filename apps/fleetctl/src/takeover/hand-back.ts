@@ -1,0 +1,87 @@
+// Gives a project back to Docker with its current data, after a failed deploy or when the user asks for it.
+import { posix } from "node:path";
+import { formatSize } from "@keelson/cli";
+import type { Project } from "@keelson/compose";
+import { isWithin } from "@keelson/volumes/copy";
+import { isUnsupported } from "../if-unanswered.ts";
+import { CommandError, type Context } from "../io.ts";
+import { waitForOperation } from "../operations.ts";
+import { THIS_MACHINE } from "./computer.ts";
+import { formatRestore } from "./container-scripts.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
+import { readDockerProject, type Site } from "./site.ts";
+import { copyWhileInUse, destroyServices } from "./steps.ts";
+import { type Copy, setAside, Transfer } from "./transfer.ts";
+
+export const reverse = (copy: Copy): Copy => ({ ...copy, from: copy.to, to: copy.from });
+
+/** A directory that holds the project is never renamed, and the project's own files in it stay as the user has them. */
+function protectProject(copy: Copy, site: Site, project: Project, containers: readonly DockerContainer[]): Copy {
+  const known = containers.map(({ directory }) => directory).filter((directory) => directory !== undefined);
+  const here = site.address === undefined ? [project.directory] : [];
+  const held = [...known, ...here].filter((directory) => isWithin(directory, copy.to));
+  if (held.length === 0) return copy;
+  const files = [
+    ...held.flatMap((directory) => [`${directory}/.env`, `${directory}/.git`]),
+    ...containers.flatMap((container) => container.files),
+    `${copy.to}/.git`,
+  ];
+  const inside = files.filter((path) => isWithin(path, copy.to)).map((path) => posix.relative(copy.to, path));
+  return { ...copy, projectFiles: [...new Set(inside)] };
+}
+
+/** Destroys the services of a record, and copies their data to Docker. `record.copies` lead there. @throws CommandError */
+export async function handBack(context: Context, site: Site, project: Project, record: TakeoverRecord): Promise<void> {
+  const { io } = context;
+  const { containers } = await readDockerProject(site);
+  const copies = record.copies.map((copy) => protectProject(copy, site, project, containers));
+  const transfer = new Transfer(THIS_MACHINE, site.docker, copies);
+  for (const [{ from, to }, bytes] of await transfer.measure(io.signal))
+    io.out(`${from} (${formatSize(bytes)}) goes to ${to} on ${site.docker.name}\n`);
+  await copyWhileInUse(context, transfer);
+  await saveRecord(site.project, { ...record, phase: "returning" });
+  io.out(`Destroying the services of ${site.project}\n`);
+  await destroyServices(context, record.services);
+  await transfer.complete(io.signal);
+  for (const path of await transfer.install()) io.out(`Docker's older data is kept in ${path}\n`);
+  await finishReturn(context, site, project, record);
+}
+
+/** Ends a takeover once Docker has the current data. It can be repeated. @throws CommandError */
+export async function finishReturn(context: Context, site: Site, project: Project, record: TakeoverRecord) {
+  const { io, services } = context;
+  await saveRecord(site.project, { ...record, phase: "returned" });
+  const { containers } = await readDockerProject(site);
+  await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
+  const isOfUser = ({ from }: Copy) => isWithin(from, project.directory) || isWithin(project.directory, from);
+  const outdated = record.copies.filter((copy) => !isOfUser(copy));
+  for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
+  await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
+    if (!isUnsupported(error)) throw error;
+  });
+  await removeRecord(site.project);
+}
+
+/** Hides our copies, so that no later deploy starts on outdated data. Returns where their files are now. */
+async function retire(context: Context, { machine }: Site, copies: readonly Copy[]): Promise<string[]> {
+  const { services } = context;
+  const paths = copies.map(({ from, link }) => link ?? from);
+  for (const { path, machineId, usedBy } of (await services.call("listVolumes", {})).volumes)
+    if (machineId === machine.id && usedBy.length > 0 && paths.includes(path))
+      throw new CommandError(`${usedBy.join(" and ")} still uses ${path}. Stop it, and repeat the command`);
+  const kept: string[] = [];
+  for (const { from, link } of copies.toSorted((a, b) => (a.from < b.from ? -1 : 1))) {
+    const aside = await setAside(THIS_MACHINE, from);
+    if (aside !== undefined) kept.push(aside);
+    if (link !== undefined) await THIS_MACHINE.run('[ ! -h "$1" ] || rm "$1"', [link]);
+  }
+  for (const { path, machineId, state, oldCopies } of (await services.call("listVolumes", {})).volumes) {
+    // The directory is gone, so this removes only its record. It would also delete old copies, which nobody has asked for.
+    if (machineId !== machine.id || state !== "unused" || oldCopies.length > 0) continue;
+    if (!paths.some((one) => isWithin(path, one))) continue;
+    const { operations } = await services.call("removeVolume", { volume: `${path}@${machine.name}`, scope: "volume" });
+    for (const operation of operations) await waitForOperation(context, operation);
+  }
+  return kept;
+}

@@ -1,0 +1,35 @@
+// The parts of `docker inspect` that matter to a takeover.
+
+type Texts = Readonly<Record<string, string>> | null;
+/** By the container's port, such as `80/tcp`. */
+type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: string }[] | null>> | null;
+
+export interface InspectedContainer {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Image: string;
+  readonly Config: { readonly Image: string; readonly Labels: Texts };
+  readonly State: { readonly Running: boolean; readonly StartedAt: string };
+  readonly HostConfig: {
+    readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };
+    readonly PortBindings?: Bindings;
+  };
+  readonly NetworkSettings: { readonly Networks: Readonly<Record<string, unknown>> | null; readonly Ports?: Bindings };
+  readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string; RW: boolean }[] | null;
+}
+
+export interface InspectedVolume {
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Mountpoint: string;
+  readonly Options: Texts;
+}
+
+export interface InspectedNetwork {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Driver: string;
+  readonly EnableIPv6: boolean;
+  readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] | null };
+  readonly Options: Texts;
+}

@@ -1,0 +1,29 @@
+// What a takeover says at its end.
+import type { Definition } from "@keelson/services/definition";
+import { publishedPorts } from "@keelson/unit";
+import { THIS_MACHINE } from "./computer.ts";
+import { hasFiles, probe } from "./paths.ts";
+import { locateBackups } from "./record.ts";
+import type { Site } from "./site.ts";
+
+export const UNDECIDED =
+  "Docker's containers stay stopped, because the services may have newer data. Repeat the command to finish the takeover, or go back with fleetctl destroy --to-docker";
+
+async function describeBackups({ project }: Site): Promise<string> {
+  const found = await probe(THIS_MACHINE, locateBackups(project));
+  return hasFiles(found)
+    ? `The files that are used in place have a copy from before the takeover in ${found.path}.\n`
+    : "";
+}
+
+export async function describeSuccess(site: Site, services: readonly Definition[]): Promise<string> {
+  const publishing = services.filter(({ options }) => publishedPorts(options).length > 0).map(({ name }) => name);
+  const pause = `As under Docker, an update of ${publishing.join(" or ")} interrupts its ports. To avoid that for a service that mounts nothing, give its ports to the cluster's proxy with mode: ingress.\n`;
+  const done = `${site.project} now runs on Keelson. Docker keeps its stopped containers and its old volumes.\n`;
+  return (publishing.length > 0 ? pause : "") + (await describeBackups(site)) + done;
+}
+
+export async function describeReturn(site: Site): Promise<string> {
+  const done = `${site.project} runs on Docker again, with everything that the services have written meanwhile.`;
+  return (await describeBackups(site)) + done;
+}
