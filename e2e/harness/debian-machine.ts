@@ -13,7 +13,7 @@ export type DebianSuite = "bookworm" | "trixie";
 /** Programs that every test machine has. */
 const INSTALLED = ["curl", "dbus", "iproute2", "netbase", "openssl", "passwd", "systemd", "systemd-sysv"];
 /** Packages in apt's cache, which can be installed without a network: dependencies of ours, programs that the manual installs, and upstream's etcd. */
-const CACHED = [
+export const CACHED = [
   "ca-certificates",
   "containernetworking-plugins",
   "crun",
@@ -103,6 +103,11 @@ export class DebianMachine implements AsyncDisposable {
 
   async cutPower(): Promise<void> {
     await this.#container.kill();
+  }
+
+  /** Shuts the machine down in order. */
+  async powerOff(): Promise<void> {
+    await this.#container.poweroff(scaled(180_000));
   }
 
   /** Boots the machine after a power cut. It still has its files only if it has an `overlay`. */

@@ -5,7 +5,7 @@ import { clearPacketFilter } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
 import { scaled, type TempDir, tempDir } from "@keelson/testkit";
-import { DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.ts";
+import { CACHED, DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.ts";
 import { ClusterFixture } from "./fixture.ts";
 import { Containers } from "./hypervisors.ts";
 import { blockWith } from "./manual.ts";
@@ -62,11 +62,12 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
   /**
    * Boots a clean machine, in place of an earlier one, and installs the packages as the manual says. `packages` is a directory in `disk`.
    * With `storage`, all files of the machine are in that directory of the host. With `hasDocker`, it also runs Docker.
+   * `cached` names the packages that it can install without a network.
    */
   async install(
     name: string,
     suite: DebianSuite,
-    { hasEtcd = true, packages = "packages", storage = "", hasDocker = false } = {},
+    { hasEtcd = true, packages = "packages", storage = "", hasDocker = false, cached = CACHED } = {},
   ): Promise<void> {
     await this.destroy(name);
     const memory =
@@ -81,7 +82,7 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
       docker: hasDocker ? await makeDirectory() : undefined,
     };
     await clearPacketFilter(server.netns, this.containers.rootfs);
-    this.byName.set(name, await DebianMachine.boot(suite, this.disk.join(packages), this.disk.path, server));
+    this.byName.set(name, await DebianMachine.boot(suite, this.disk.join(packages), this.disk.path, server, cached));
     await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
     await this.on(name, blockWith("apt-get install", "start/debian"));
     await this.on(name, `${FETCH_BUSYBOX} /disk/busybox.tar`);

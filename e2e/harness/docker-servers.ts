@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type Services, serviceAddress } from "@keelson/cluster";
 import { condaProgram } from "@keelson/testkit";
+import { CACHED } from "./debian-machine.ts";
 import { DebianServers, whyNoServers } from "./debian-servers.ts";
 
 /** Makes the image `box`, which has BusyBox, the user `app`, and a page in /www. */
@@ -47,8 +48,8 @@ export async function startDockerServers(parts: AsyncDisposableStack, others: Se
 }
 
 /** Boots a server whose Docker has the image `box`. Keelson is installed, but the server is in no cluster. */
-export async function addDockerServer(servers: DebianServers, name: string): Promise<void> {
-  await servers.install(name, "trixie", { hasDocker: true, storage: servers.disk.path });
+export async function addDockerServer(servers: DebianServers, name: string, cached = CACHED): Promise<void> {
+  await servers.install(name, "trixie", { hasDocker: true, storage: servers.disk.path, cached });
   await servers.eventuallyOn(name, "docker info", 180_000);
   await servers.on(name, BUILD_BOX);
 }
