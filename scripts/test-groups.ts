@@ -128,6 +128,7 @@ const TABLE = {
   takeover: { files: e2e("takeover.long"), only: TAKEOVER_MAIN },
   "takeover-faults": { files: e2e("takeover-faults.long") },
   "takeover-more": { files: e2e("takeover.long"), only: allBut(TAKEOVER_MAIN) },
+  "takeover-surroundings": { files: e2e("takeover-surroundings.long") },
   "traefik-labels": { files: e2e("traefik-labels.long") },
   tutorial: { files: e2e("tutorial.long") },
   "volume-copies": {

@@ -127,4 +127,5 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "release-hold": VARIANT,
   "servers-pxe": VARIANT,
   "takeover-more": VARIANT,
+  "takeover-surroundings": VARIANT,
 };
