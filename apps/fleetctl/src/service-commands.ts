@@ -58,6 +58,7 @@ export function addServiceCommands(add: Add, program: Command): void {
           },
           forgetData: text(f["forgetData"])?.split(","),
           isPruning: f["prune"] === true,
+          isRenewing: f["renewAnonVolumes"] === true,
           skipsBackup: f["backup"] === false,
           isPrinting: f["print"] === true,
           mayStartEmpty: f["startEmpty"] === true,
@@ -88,6 +89,10 @@ export function addServiceCommands(add: Add, program: Command): void {
         "leave out the services that only serve Docker, such as Traefik, nginx-proxy and Watchtower",
       )
       .option("--prune", "destroy the project's services that are no longer in the Compose file")
+      .option(
+        "--renew-anon-volumes",
+        "fill anonymous volumes, and those that images declare, afresh from the images; their files are kept as old copies",
+      )
       .addOption(forgetData())
       .option(...NO_BACKUP)
       .option("--from-docker", "take over the project from Docker Compose, with its data and images; needs root")

@@ -18,6 +18,7 @@ import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
 import { readOrigin } from "../deploy/origin.ts";
+import { planRenewal, type Renewal, renewVolumes, showRenewal } from "../deploy/renewal.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { Takeover } from "../takeover/from-docker.ts";
@@ -38,6 +39,8 @@ export interface DeployFlags
   readonly compose: Omit<ProjectOptions, "paths"> & { readonly skipsDockerTools: boolean };
   readonly forgetData: string[] | undefined;
   readonly isPruning: boolean;
+  /** `--renew-anon-volumes`. */
+  readonly isRenewing: boolean;
   readonly skipsBackup: boolean;
   readonly isPrinting: boolean;
   /** Whether new volumes may be empty although Docker has volumes of the same names. */
@@ -70,10 +73,10 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     : undefined;
   if (
     project === undefined &&
-    [flags.isPruning, flags.isPrinting, flags.only, ...Object.values(flags.compose)].some(Boolean)
+    [flags.isPruning, flags.isPrinting, flags.isRenewing, flags.only, ...Object.values(flags.compose)].some(Boolean)
   )
     throw new CommandError(
-      "-p, --profile, --env-file, --service, --prune, --print and --without-docker-tools need a Compose file",
+      "-p, --profile, --env-file, --service, --prune, --print, --renew-anon-volumes and --without-docker-tools need a Compose file",
     );
   const count = paths.length + (project?.services.size ?? 0);
   if (count === 0 || count > DEPLOY_SERVICES_MAX)
@@ -127,7 +130,8 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     skipsBackup: flags.skipsBackup || takeover !== undefined,
     orphans: orphans.map(({ name }) => name),
   };
-  const prepared = { needed, uploads, before, pruned: isPruning ? orphans : [] };
+  const renewal = project && flags.isRenewing ? await planRenewal(context, project, definitions, before) : undefined;
+  const prepared = { needed, uploads, before, renewal, pruned: isPruning ? orphans : [] };
   const start = (chosen: Definition[], onRequest?: () => void) =>
     sendRequest(context, { ...options, services: chosen }, { ...prepared, onRequest }, flags);
   if (takeover !== undefined) {
@@ -147,6 +151,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
 function checkTakeoverFlags(flags: DeployFlags, isOnlyProject: boolean): void {
   if (!flags.isFromDocker && flags.ssh !== undefined) throw new CommandError("--ssh needs --from-docker");
   if (!flags.isFromDocker) return;
+  if (flags.isRenewing) throw new CommandError("--from-docker cannot be used with --renew-anon-volumes");
   if (!isOnlyProject) throw new CommandError("--from-docker needs a Compose file, and no other files");
   if (flags.only !== undefined || !flags.isBlocking || !flags.mayRevert || flags.mayStartEmpty)
     throw new CommandError("--from-docker cannot be used with --service, --no-block, --no-revert or --start-empty");
@@ -157,6 +162,7 @@ interface Prepared extends Omit<Awaited<ReturnType<typeof readDefinitions>>, "de
   /** The services that the cluster has. */
   readonly before: readonly ServiceEntity[];
   readonly pruned: readonly ServiceEntity[];
+  readonly renewal: Renewal | undefined;
   readonly onRequest: (() => void) | undefined;
 }
 
@@ -164,14 +170,15 @@ interface Prepared extends Omit<Awaited<ReturnType<typeof readDefinitions>>, "de
 async function sendRequest(
   context: Context,
   request: Parameters<Context["services"]["deploy"]>[0],
-  { needed, uploads, before, pruned, onRequest }: Prepared,
+  { needed, uploads, before, pruned, renewal, onRequest }: Prepared,
   flags: DeployFlags,
 ): Promise<number> {
   const [{ io, services }, { isDryRun }] = [context, flags];
-  if (isDryRun || needed.length > 0 || pruned.length > 0) {
+  if (isDryRun || needed.length > 0 || pruned.length > 0 || renewal !== undefined) {
     const planned = await services.deploy({ ...request, isDryRun: true });
     checkPruning(context, pruned, planned, flags);
     if (isDryRun) {
+      if (renewal !== undefined) showRenewal(context, renewal);
       await follow(context, planned, { isBlocking: false });
       const table = formatAccess(planned.access);
       io.out(`${table && `${table}\n`}dry run: nothing was changed\n`);
@@ -180,6 +187,7 @@ async function sendRequest(
   }
   await mountDevices(context, needed);
   await using _ = await uploadFiles(context, uploads, request.services, before);
+  if (renewal !== undefined) await renewVolumes(context, renewal);
   onRequest?.();
   const started = await services.deploy(request);
   const exitCode = await follow(context, started, flags);

@@ -42,7 +42,12 @@ export async function stopNamed(context: Context, args: readonly string[], block
   return exitCode;
 }
 
-async function awaitStop({ io, services }: Context, names: readonly string[], blocking: Blocking): Promise<void> {
+/** Waits until some services have no containers any more. @throws CommandError */
+export async function awaitStop(
+  { io, services }: Context,
+  names: readonly string[],
+  blocking: Blocking,
+): Promise<void> {
   const left = new Set(names);
   if (!blocking.isBlocking) return io.out(names.map((name) => `${name}: is stopping\n`).join(""));
   const startMs = io.nowMs();

@@ -56,6 +56,7 @@ export const FEATURES = {
   nearestAccess: onMachines("0.6.0", "an access list that a path inherits or replaces"),
   oldCopies: onMachines("0.7.0", "choosing an old copy"),
   dockerOrigins: onMachines("0.7.0", "a takeover from Docker"),
+  renewedVolumes: onMachines("0.7.0", "--renew-anon-volumes"),
   pitrScript: onMachines("0.7.0", "mounting the pitr.sh that comes with Keelson"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;

@@ -290,6 +290,8 @@ const Request = z
     failedPlaces: texts,
     /** For a backup: a temporary copy does not fit next to it. For a restore: the data is replaced without keeping an old copy. */
     isInPlace: z.boolean(),
+    /** For an import: there is no archive, and the volume becomes like a new one. */
+    isEmpty: z.boolean(),
     /** For a test: it lets a client run a command in a copy of `unit`, or read files. `waitMs` limits the wait for that copy. */
     session: z.enum(["exec", "browse"]),
     unit: text,

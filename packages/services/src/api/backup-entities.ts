@@ -37,7 +37,12 @@ export const BackupsQuery = z.object({ volume: volume.optional() });
 /** `old-copies` leaves the volume itself alone, and `everything` also deletes its backups. */
 export const RemoveVolumeRequest = z.object({ volume, scope: z.enum(["volume", "old-copies", "everything"]) });
 /** Creates a named volume if there is none yet. */
-export const ImportRequest = z.object({ volume, machineId });
+export const ImportRequest = z.object({
+  volume,
+  machineId,
+  /** No archive follows. The next container fills the volume from its image. Needs the feature `renewedVolumes`. */
+  isEmpty: z.boolean().optional(),
+});
 /** Moves the volume together with its units and their other volumes. Without a machine, the cluster chooses one. */
 export const MoveRequest = z.object({ volume, machineId, maxPauseMs: z.int().min(1_000).max(86_400_000).optional() });
 /**

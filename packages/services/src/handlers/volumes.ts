@@ -19,6 +19,7 @@ import {
   orderImport,
   orderMove,
   orderRemoval,
+  orderRenewal,
   orderRestore,
   orderUndo,
   type UserOrder,
@@ -87,7 +88,8 @@ export function createVolumeHandlers(parts: Parts) {
     moveVolume: ({ volume, ...request }) => order((now) => orderMove(now, findMovable(parts, volume), request)),
     removeVolume: ({ volume, ...request }) => order((now) => orderRemoval(now, volume, request)),
     exportVolume: ({ volume }) => order((now) => orderExport(now, volume)),
-    importVolume: ({ volume, machineId }) => order((now) => orderImport(now, volume, machineId)),
+    importVolume: ({ volume, machineId, isEmpty }) =>
+      order((now) => (isEmpty === true ? orderRenewal(now, volume) : orderImport(now, volume, machineId))),
     undoVolume: undo,
     async planRestore(request) {
       await prepare(parts);

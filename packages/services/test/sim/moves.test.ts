@@ -5,6 +5,7 @@ import {
   orderImport,
   orderMove,
   orderRemoval,
+  orderRenewal,
   orderRestore,
   orderUndo,
 } from "../../src/backups/core/orders.ts";
@@ -161,4 +162,12 @@ it("brings the first deploy to an imported volume, and undoes the restore of a w
   expect(await sim.command((now) => orderUndo(now, "rows", {}))).toContain("returned to the old copy");
   expect(await sim.command((now) => orderRemoval(now, "rows", { scope: "old-copies" }))).toBe("deleted the old copies");
   expect([where(), sim.disks.directories.size]).toEqual(["m3", 2]);
+});
+
+it("renews a volume so that rkt fills it from the image, and keeps its data as an old copy", async () => {
+  const { sim } = await start(DATABASE);
+  await sim.command((now) => orderRenewal(now, "db@1"));
+  const installed = sim.disks.history.flatMap(({ task }) => (task.type === "install" ? task.volumes : []));
+  expect(installed).toMatchObject([{ isOptional: true }]);
+  expect(describeVolumes(sim.situation)).toMatchObject([{ state: "in-use", oldCopies: [{ machine: "m1" }] }]);
 });

@@ -8,7 +8,10 @@ export interface VolumeRef {
   /** Matches `[a-z0-9-]+`. It is also the name of the volume's repository, on servers and off-site. */
   readonly id: string;
   readonly path: string;
-  /** Whether a move skips the volume if it does not exist. Otherwise a missing volume is an error. */
+  /**
+   * Whether a move skips the volume if it does not exist. Otherwise a missing volume is an error.
+   * If such a volume is empty after its installation, rkt fills it from the image.
+   */
   readonly isOptional?: boolean;
 }
 

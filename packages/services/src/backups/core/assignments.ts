@@ -23,9 +23,15 @@ interface Scene extends Plan {
 
 type Work = (readonly [MachineId | undefined, AgentTask])[];
 
-/** Reports whether a volume that is moved along with others may be missing, because no unit needs its data. */
-export const isOptional = (view: ServiceView, { kind, volumes }: OperationRecord, volume: VolumeRecord): boolean =>
-  kind === "move" && (!isCreated(view, volume) || (volumes.length > 1 && listUsers(view, volume).length === 0));
+/**
+ * Reports whether a volume may be missing or new after an operation: it is being renewed, or it is moved along with
+ * others and no unit needs its data. Its next container fills such a volume from the image if it is empty.
+ */
+export function isOptional(view: ServiceView, operation: OperationRecord, volume: VolumeRecord): boolean {
+  const { kind, volumes, request } = operation;
+  if (kind !== "move") return request.isEmpty === true;
+  return !isCreated(view, volume) || (volumes.length > 1 && listUsers(view, volume).length === 0);
+}
 
 /** Reports whether an operation brings data for one of its volumes. The others start empty if the operation changes their machine. */
 export function isFilled({ plan }: OperationRecord, volume: VolumeRecord): boolean {

@@ -88,6 +88,7 @@ function describeSuccess(success: Success, size: string, pause: string): string 
     case "restore":
       return `restored ${restored}, ${describeSwitch(success)}`;
     case "import":
+      if (request.isEmpty === true) return "starts afresh, and its files are kept as an old copy";
       return `imported ${size}, ${describeSwitch(success)}`;
     case "undo":
       return `returned to the old copy, ${describeSwitch(success)}`;

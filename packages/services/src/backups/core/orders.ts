@@ -208,6 +208,13 @@ export function orderImport(situation: Situation, name: string, machineId: Machi
   return [{ kind: "import", volumes: [createNamedVolume(situation, name, machineId)] }];
 }
 
+/** An import of nothing: the present data becomes an old copy, and the volume starts afresh. @throws ServiceError */
+export function orderRenewal(situation: Situation, name: string): UserOrder[] {
+  requireFeature(situation.view, "renewedVolumes");
+  const volume = requireUnambiguous(name, findVolumes(situation, name));
+  return [{ kind: "import", volumes: [volume], request: { isEmpty: true } }];
+}
+
 /** Returns the record of a new volume, or of a directory of a Compose project, which is not stored yet. @throws ServiceError */
 function createNamedVolume(situation: Situation, name: string, machineId: MachineId | undefined): VolumeRecord {
   const isOfProject = /^\/var\/lib\/rkt\/projects\/\w[\w-]*(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)*$/u.test(name);

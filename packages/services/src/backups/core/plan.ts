@@ -100,7 +100,9 @@ const PLANNERS = {
   import(subject) {
     // The service would replay the log onto the imported data.
     requireReplayed(subject.view, subject.first);
-    return planSwitch(subject, subject.first.machineId, ["check-target", "import"]);
+    const { id, machineId } = subject.first;
+    if (subject.operation.request.isEmpty !== true) return planSwitch(subject, machineId, ["check-target", "import"]);
+    return { ...planSwitch(subject, machineId, ["check-target", "restore"]), empty: [id] };
   },
   undo(subject) {
     const { volumes, operation } = subject;
