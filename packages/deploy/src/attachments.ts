@@ -13,7 +13,7 @@ import {
 } from "@keelson/services/definition";
 import { parseEnvironmentFile, quoteWord } from "@keelson/unit";
 import { packArchive, packFirstContent, type Recipient, type Uploads } from "./large-files.ts";
-import { chooseDirectoryOwner, chooseOwner, needsOpenMode } from "./owners.ts";
+import { chooseDirectoryOwner, chooseOwner, isSharedWithGroup, needsOpenMode } from "./owners.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 /** Reports whether a path is relative to its unit file. */
@@ -63,7 +63,9 @@ export class Attachments {
     }
     // Without the effect of a umask, which would restart the service for each person who deploys.
     const mode = 0o644 | ((found.mode & 0o100) === 0 ? 0 : 0o111) | ((found.mode & 0o002) === 0 ? 0 : 0o022);
-    return { owner: chooseDirectoryOwner(found, this.#user), mode: mode.toString(8) };
+    const owner = chooseDirectoryOwner(found, this.#user);
+    if (!isSharedWithGroup(found)) return { owner, mode: mode.toString(8) };
+    return { owner: owner.replace(/\d+$/, String(found.gid)), mode: (mode | 0o020).toString(8) };
   }
 
   /** Returns a symbolic link in a directory that has been sent, if it has any, as a path that begins with `path`. */

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { chooseDirectoryOwner, chooseOwner } from "./owners.ts";
+import { chooseDirectoryOwner, chooseOwner, isSharedWithGroup } from "./owners.ts";
 
 it.each([
   [999, "", "999:5", "999:5"],
@@ -13,4 +13,13 @@ it.each([
     file,
     directory,
   ]);
+});
+
+it.each([
+  [44, "664", 20, true],
+  [0, "664", 0, true],
+  [44, "644", 20, false],
+  [20, "664", 20, false],
+])("knows whether the group %i is meant to write with the mode %s when %i deploys", (gid, mode, ownGid, isShared) => {
+  expect(isSharedWithGroup({ gid, mode: Number.parseInt(mode, 8) }, ownGid)).toBe(isShared);
 });

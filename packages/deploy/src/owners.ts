@@ -34,4 +34,12 @@ export function chooseDirectoryOwner(
 export const needsOpenMode = (mode: number, user = ""): boolean =>
   (mode & 0o002) !== 0 && !isRoot(user) && !/^\d+(?::\d+)?$/.test(user);
 
+/**
+ * Reports whether somebody has let a particular group write to a file. For the group of the person who deploys, that is
+ * usually just the effect of the umask 002, which root does not have.
+ */
+export function isSharedWithGroup({ gid, mode }: Pick<Stats, "gid" | "mode">, ownGid = process.getgid?.()): boolean {
+  return (mode & 0o022) === 0o020 && (gid !== ownGid || gid === 0);
+}
+
 const isRoot = (user: string | undefined): boolean => user !== undefined && /^(?:|root|0)(?::|$)/.test(user);

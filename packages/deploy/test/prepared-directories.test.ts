@@ -1,4 +1,4 @@
-import { chmod, mkdir, symlink, writeFile } from "node:fs/promises";
+import { chmod, chown, mkdir, symlink, writeFile } from "node:fs/promises";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { type DeployHost, readComposeSpecs, readDefinitions, readProject } from "../src/index.ts";
@@ -40,4 +40,15 @@ it("warns that the links in a writable directory become copies", async () => {
   await writeFile(home.join("data/key1.pem"), "key");
   await symlink("../key1.pem", home.join("data/live/key.pem"));
   expect((await define(home, "./data", "root")).warnings.join()).toContain("data/live/key.pem arrives as a copy");
+});
+
+it.runIf(process.getuid?.() === 0).each([
+  ["app", "0:44 664"],
+  ["70", "70:44 664"],
+])("lets the group of a file write to it in a container of the user %s", async (user, access) => {
+  await using home = await tempDir("home");
+  await writeFile(home.join("notes"), "first");
+  await chown(home.join("notes"), 0, 44);
+  await chmod(home.join("notes"), 0o664);
+  expect((await define(home, "./notes", user)).text).toContain(`/shop/notes ${access} `);
 });

@@ -21,7 +21,6 @@ const KEYS = {
 };
 /** The same for flags of `PodmanArgs=`. */
 const FLAGS = {
-  security_opt: "security-opt",
   device_cgroup_rules: "device-cgroup-rule",
   cgroup: "cgroupns",
   cpu_shares: "cpu-shares",
@@ -50,6 +49,12 @@ export function translateContainer(out: Output): void {
   translateImage(out);
   for (const [name, key] of Object.entries(KEYS))
     for (const item of service.get(name)?.items ?? []) out.text(key, item);
+  for (const item of service.get("security_opt")?.items ?? []) {
+    // A deploy sends the file that this key names.
+    const profile = /^seccomp[=:](?!unconfined$)([^/].*)/.exec(item.text)?.[1];
+    if (profile === undefined) out.flag("security-opt", item);
+    else out.text("SeccompProfile", item, profile);
+  }
   for (const [name, flag] of Object.entries(FLAGS))
     for (const item of service.get(name)?.items ?? []) out.flag(flag, item);
   for (const [names, reason] of Object.entries(IGNORED)) service.ignore(names, reason);
