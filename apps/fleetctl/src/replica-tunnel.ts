@@ -21,15 +21,18 @@ export class ReplicaTunnel implements Disposable {
   readonly #context: Context;
   readonly #name: string;
   readonly #options: ReplicaOptions;
+  readonly #ports: readonly number[];
   readonly #disposed = new AbortController();
   readonly #signal: AbortSignal;
   #link: Link | undefined;
   #connecting: Promise<Link> | undefined;
 
-  constructor(context: Context, name: string, options: ReplicaOptions) {
+  /** The audit log names the `ports`. */
+  constructor(context: Context, name: string, options: ReplicaOptions, ports: readonly number[]) {
     this.#context = context;
     this.#name = name;
     this.#options = options;
+    this.#ports = ports;
     this.#signal = AbortSignal.any([context.io.signal, this.#disposed.signal]);
   }
 
@@ -97,7 +100,12 @@ export class ReplicaTunnel implements Disposable {
     const broken = new AbortController();
     const signal = AbortSignal.any([this.#signal, broken.signal]);
     const tunnel = new Tunnel(near.on("error", () => {}).once("close", () => broken.abort()));
-    const output = streamUnit(this.#context, target, { call: "tunnel", input: far, signal });
+    const output = streamUnit(this.#context, target, {
+      call: "tunnel",
+      first: { ports: this.#ports },
+      input: far,
+      signal,
+    });
     const failure = pipeline(output, far, { end: false }).catch((error: unknown) =>
       signal.aborted ? undefined : error,
     );

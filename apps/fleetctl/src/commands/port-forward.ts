@@ -31,7 +31,8 @@ export async function forwardPorts(
   const invalid = addresses.find((address) => address !== "localhost" && isIP(address) === 0);
   if (invalid !== undefined) throw new CommandError(`--address needs IP addresses or localhost, not "${invalid}"`);
   using parts = new DisposableStack();
-  const tunnel = parts.use(new ReplicaTunnel(context, name, flags));
+  const remotePorts = ports.map(({ remote }) => remote);
+  const tunnel = parts.use(new ReplicaTunnel(context, name, flags, remotePorts));
   const unit = await tunnel.start();
   const lines: string[] = [];
   for (const { local, remote } of ports) {

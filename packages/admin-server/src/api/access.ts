@@ -32,6 +32,8 @@ export class RoleAccess implements ApiAccess {
   readonly #certificates: CertificateCalls;
   readonly #refusals: RefusalLog;
   readonly #clients = new WeakMap<Socket, Client>();
+  /** The changes that are under way, and not yet in the audit log. */
+  readonly #unlogged = new WeakMap<IncomingMessage, { readonly who: Identity; readonly call: string }>();
   #dispatcher: Promise<Dispatcher> | undefined;
 
   constructor(parts: Parts) {
@@ -48,13 +50,8 @@ export class RoleAccess implements ApiAccess {
     if (certificate !== undefined && raw.headers.origin !== undefined) throw new ApiError(403, "web pages may not ask");
     if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
       if (method !== "GET" && method !== "HEAD" && typeof who === "object" && !isRoutine(who, path)) {
-        response.once(
-          "close",
-          () =>
-            response.headersSent &&
-            response.statusCode < 300 &&
-            this.#logChange(raw, who, { call: `${method} ${path}` }),
-        );
+        this.#unlogged.set(raw, { who, call: `${method} ${path}` });
+        response.once("close", () => response.headersSent && response.statusCode < 300 && this.audit(raw, {}));
       }
       return false;
     }
@@ -62,6 +59,13 @@ export class RoleAccess implements ApiAccess {
     if (path === CERTIFICATE_PATH) await this.#certificates.serve(request, certificate);
     else await this.#serveAdmin(fleet, request, path);
     return true;
+  }
+
+  audit(raw: IncomingMessage, details: Readonly<Record<string, unknown>>): void {
+    const change = this.#unlogged.get(raw);
+    if (change === undefined) return;
+    this.#unlogged.delete(raw);
+    this.#logChange(raw, change.who, { call: change.call, ...details });
   }
 
   rightsOf(raw: IncomingMessage): Rights {

@@ -48,6 +48,8 @@ export interface ApiAccess {
   rightsOf(request: IncomingMessage): Rights;
   /** Returns the project to which the client is limited, if any. @throws ApiError */
   findProject?(request: IncomingMessage): string | undefined;
+  /** See `ApiRequest.audit`. */
+  audit?(request: IncomingMessage, details: Readonly<Record<string, unknown>>): void;
   /** Returns the machine whose certificate the client has. */
   identifyMachine?(request: IncomingMessage, context: ApiContext): MachineId | undefined;
 }

@@ -159,6 +159,8 @@ export interface ExecInput {
     readonly followsLink?: boolean;
     readonly isForUser?: boolean;
   };
+  /** For `tunnel`: the ports that the client says it will connect to. Only the audit log uses them. */
+  readonly ports?: readonly number[];
   /** `$TERM`. With it the command gets a terminal. */
   readonly term?: string;
   readonly size?: readonly [rows: number, columns: number];

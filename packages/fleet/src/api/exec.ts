@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
+import { Readable } from "node:stream";
 import { serveSession } from "@keelson/host/exec-session";
 import { linesOf } from "@keelson/host/lines";
 import { outputAsRoot, outputOf } from "@keelson/host/stream-command";
@@ -16,6 +17,7 @@ import { forward, ownerOf } from "./owner.ts";
 const LIKE_PROCESS = `while IFS= read -rd '' v; do export "$v" 2>/dev/null; done <"/proc/$0/environ"; cd -P "/proc/$0/cwd" && exec "$@"`;
 /** Interval of empty lines, by which a connection to a client that has vanished fails. */
 const HEARTBEAT_MS = 20_000;
+const DETAIL_LENGTH_MAX = 4_096;
 
 /** What a session runs, and the rest of the client's lines. */
 interface Command {
@@ -46,9 +48,15 @@ export async function serveCommand(
   // The command may end before its input does.
   response.setHeader("Connection", "close");
   const machineId = ownerOf(context, request, name);
-  if (machineId !== context.machineId) return await forward(context, request, machineId);
   const all = linesOf(raw.iterator({ destroyOnReturn: false }))[Symbol.asyncIterator]();
   const first: ExecInput = parseJsonObject(String((await all.next()).value)) ?? {};
+  // The machine that the user has called knows who that is, so it logs the call even if it passes it on.
+  request.audit?.(describeCall(first));
+  if (machineId !== context.machineId) {
+    // It fails only if the client is gone, and then the request's signal ends the call.
+    const body = Readable.from(joinLines(first, all), { objectMode: false }).on("error", () => {});
+    return await forward(context, request, machineId, body);
+  }
   if (!isWord(first.term ?? "")) throw new ApiError(400, "term must be a text");
   const { argv, lines } = await choose(first, all);
   const output = serveSession(argv, first, lines, (command, input) =>
@@ -69,6 +77,25 @@ export async function serveCommand(
   // The client closes the connection. A close with unread input would be a reset, which may discard the last output.
   using _limit = setTimeout(() => response.end(), HEARTBEAT_MS);
   await aborted(signal);
+}
+
+/** Returns what the audit log says about a call. The arguments of a program may contain a password. */
+function describeCall({ argv, files, ports }: ExecInput): Record<string, unknown> {
+  const details = {
+    program: argv?.[0],
+    direction: files?.direction,
+    path: files?.path,
+    file: files?.name,
+    ports: Array.isArray(ports) ? ports.filter(Number.isInteger).join() : undefined,
+  };
+  // Nothing has checked the request yet.
+  const texts = Object.entries(details).filter((entry): entry is [string, string] => typeof entry[1] === "string");
+  return Object.fromEntries(texts.map(([name, value]) => [name, value.slice(0, DETAIL_LENGTH_MAX)]));
+}
+
+async function* joinLines(first: ExecInput, rest: AsyncIterable<string>): AsyncGenerator<string> {
+  yield `${JSON.stringify(first)}\n`;
+  for await (const line of rest) yield `${line}\n`;
 }
 
 /** Returns the main process of a unit on this machine, and the name of its pod if it is a container. @throws ApiError */

@@ -31,6 +31,8 @@ export interface ApiRequest {
   readonly callerMachineId?: string | undefined;
   /** Set if the client has the credential of a project. `rights` then refuses everything, and project-access.ts lists what it may do. */
   readonly project?: string | undefined;
+  /** Writes the call to the audit log at once and with these details, instead of when it has succeeded. */
+  readonly audit?: (details: Readonly<Record<string, unknown>>) => void;
 }
 
 /** Sends a JSON response. A response with status 204 has no body. */

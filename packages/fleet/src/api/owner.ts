@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { HttpClient, type HttpRequest } from "@keelson/host/http";
 import type { MachineId } from "@keelson/types";
@@ -114,8 +115,15 @@ export function ownerOf({ registry, machineId }: ApiContext, { query }: ApiReque
 /**
  * Forwards a request to the fleetd of another machine, and its response back. A forwarded request is not forwarded
  * again.
+ *
+ * @param body the whole body, if the caller has read a part of it
  */
-export async function forward({ registry, tls }: ApiContext, request: ApiRequest, machineId: MachineId): Promise<void> {
+export async function forward(
+  { registry, tls }: ApiContext,
+  request: ApiRequest,
+  machineId: MachineId,
+  body: Readable = request.raw,
+): Promise<void> {
   const machine = registry.view.machine(machineId);
   if (machine === undefined) throw new ApiError(404, `machine ${machineId} is not in the cluster`);
   const { apiUrl } = machine.record;
@@ -134,7 +142,7 @@ export async function forward({ registry, tls }: ApiContext, request: ApiRequest
     const answer = await client.send({
       url: at(apiUrl, `${pathname}${pinned(request.query, machineId)}`),
       headers: { [FORWARDED]: "1", "Content-Type": "application/json" },
-      ...(request.method === "POST" ? { method: "POST", body: request.raw } : {}),
+      ...(request.method === "POST" ? { method: "POST", body } : {}),
       signal: request.signal,
       bodyIdleMs: 0, // a journal that is followed
     });

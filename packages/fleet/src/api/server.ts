@@ -65,6 +65,7 @@ export class ApiServer implements AsyncDisposable {
         rights: access?.rightsOf(raw) ?? ALL_RIGHTS,
         callerMachineId: access?.identifyMachine?.(raw, this.#context),
         project: access?.findProject?.(raw),
+        audit: (details: Readonly<Record<string, unknown>>) => access?.audit?.(raw, details),
       };
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
       if (request.project === undefined || path === null) demand(request, "status");

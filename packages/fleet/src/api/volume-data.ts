@@ -13,6 +13,7 @@ export async function serveVolumeData(context: ApiContext, request: ApiRequest, 
   request.raw.socket.setKeepAlive(true, KEEP_ALIVE_MS);
   if (["archive", "session"].includes(path.split("/")[1] ?? "")) {
     demand(request, "unit-write");
+    request.audit?.({});
     const machineId = request.query.get("machineID") ?? context.machineId;
     if (machineId !== context.machineId) return await forward(context, request, machineId);
   } else if (request.callerMachineId === undefined)

@@ -17,7 +17,7 @@ export type Handlers = {
   readonly [Call in ServiceCall]: (
     request: CallRequest<Call>,
     name: string,
-    http: Pick<ApiRequest, "raw" | "project">,
+    http: Pick<ApiRequest, "raw" | "project" | "audit">,
   ) => CallResponse<Call> | Promise<CallResponse<Call>>;
 };
 

@@ -108,13 +108,17 @@ export function createVolumeHandlers(parts: Parts) {
       return answer(await decide(parts, (now, change) => removeBackup(now, change, volume, backup)));
     },
     testBackup: ({ volumes, ...request }) => order((now) => orderTests(now, volumes, request)),
-    browseBackup: ({ volume, ...request }) =>
-      openSession(parts, async () => orderBrowse(readSituation(parts), volume, request)),
-    execInBackup: ({ service, ...request }) =>
-      openSession(parts, async () => {
+    browseBackup({ volume, ...request }, _, { audit }) {
+      audit?.({ volume, backup: request.backup });
+      return openSession(parts, async () => orderBrowse(readSituation(parts), volume, request));
+    },
+    execInBackup({ service, ...request }, _, { audit }) {
+      audit?.({ serviceOrVolume: service, backup: request.backup });
+      return openSession(parts, async () => {
         const saved = await readSavedServices(parts, listSavedFiles(readSituation(parts), service, request));
         return orderExec(readSituation(parts), service, request, saved);
-      }),
+      });
+    },
     async runBackup({ volumes }) {
       const backups = await submit(parts, (now) => orderBackups(now, "backup", volumes));
       const state: UserOrder = { kind: "state", volumes: [], request: { after: backups.map(({ id }) => id) } };
