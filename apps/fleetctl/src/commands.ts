@@ -24,6 +24,7 @@ import { move } from "./commands/move.ts";
 import { showProject } from "./commands/projects.ts";
 import { destroyAll, requireService, serviceStatus } from "./commands/services.ts";
 import { restartNamed, startNamed, stopNamed } from "./commands/stop-start.ts";
+import { type Flags, repeated, text } from "./flags.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { SINCE_HELP } from "./help/since.ts";
@@ -34,9 +35,6 @@ import { namesProject } from "./names.ts";
 import { listServicesOf } from "./resolve.ts";
 import { type Group, runForEach, sortNames } from "./sort-names.ts";
 import type { Blocking } from "./wait.ts";
-
-/** Values of flags by the names that commander gives them. */
-export type Flags = Readonly<Record<string, string | boolean | undefined>>;
 
 /** Runs a command and returns its exit code. */
 export type Action = (context: Context, args: readonly string[], flags: Flags) => Promise<number>;
@@ -134,12 +132,14 @@ function addLifecycle(add: Add): void {
       f["toDocker"] === true || f["ssh"] !== undefined || (a.length > 0 && a.every(namesProject))
         ? await (await import("./commands/deploy.ts")).destroyProject(
             c,
-            { paths: a, name: f["projectName"]?.toString() },
+            { paths: a, name: text(f["projectName"]), envFiles: text(f["envFile"])?.split(",") },
             { ...blocking(f), isToDocker: f["toDocker"] === true, ssh: f["ssh"]?.toString() },
           )
         : await destroyNamed(c, a, blocking(f)),
     )
       .option("-p, --project-name <name>", "name of the Compose project, if you deployed it with -p")
+      .option("--env-file <path>", "read the Compose file's variables from this file (repeatable)", repeated)
+      .option("--profile <name>", "has no effect, because the services of all profiles are destroyed", repeated)
       .option("--to-docker", "give the project's current data back to Docker Compose; needs root")
       .option(
         "--ssh <address>",

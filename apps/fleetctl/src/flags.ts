@@ -1,6 +1,8 @@
 // Helpers for the flags that several groups of commands have.
 import { type Command, Option } from "commander";
-import type { Flags } from "./commands.ts";
+
+/** Values of flags by the names that commander gives them. */
+export type Flags = Readonly<Record<string, string | boolean | undefined>>;
 
 export const text = (value: Flags[string]) => (typeof value === "string" ? value : undefined);
 export const repeated = (value: string, earlier?: string) => (earlier === undefined ? value : `${earlier},${value}`);

@@ -1,8 +1,9 @@
-import { eventually } from "@keelson/testkit";
+import { writeFile } from "node:fs/promises";
+import { eventually, tempDir } from "@keelson/testkit";
 import { VERSION } from "@keelson/types";
 import { UnitManagerError } from "@keelson/unit";
 import { describe, expect, it, vi } from "vitest";
-import { HELLO, IDS, ok, TestFleet } from "./testing.ts";
+import { answerCalls, HELLO, IDS, ok, TestFleet } from "./testing.ts";
 
 const fleet = new TestFleet();
 const fleetctl = fleet.fleetctl.bind(fleet);
@@ -78,6 +79,16 @@ describe("commands", () => {
     expect(await fleetctl("restart w")).toEqual(fails("Unable to restart unit w.service in state inactive\n"));
     expect(await fleetctl("destroy w")).toEqual(ok("Destroyed w.service\n"));
     expect(await fleetctl("destroy w")).toEqual(ok("", "Units not found in registry\n"));
+  });
+
+  it("destroy reads the variables of a Compose file from --env-file, and accepts --profile", async () => {
+    await using directory = await tempDir("destroy");
+    await writeFile(directory.join("compose.yaml"), "name: $NAME\nservices: {web: {image: web}}");
+    await writeFile(directory.join("prod.env"), "NAME=shop");
+    answerCalls({ listServices: () => ({ services: [] }) });
+    expect(await fleetctl(`destroy --env-file ${directory.join("prod.env")} --profile a ${directory.path}`)).toEqual(
+      ok("", "the project shop has no service of this file\n"),
+    );
   });
 
   it("start and stop print fleet's texts for global units", async () => {

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
-import type { Add, Flags } from "./commands.ts";
-import { text } from "./flags.ts";
+import type { Add } from "./commands.ts";
+import { type Flags, text } from "./flags.ts";
 import { STREAM_HELP } from "./help/streams.ts";
 import { takesNames, takesProjectFlag } from "./name-list.ts";
 

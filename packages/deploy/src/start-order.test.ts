@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { ServiceSpec } from "./spec.ts";
-import { startBackendsFirst } from "./start-order.ts";
+import { explainStartOrder, startBackendsFirst } from "./start-order.ts";
 import { createSpec, defineService } from "./testing.ts";
 
 const base = await defineService({ "compose.yaml": "services: {web: {image: web}}" });
@@ -29,4 +29,12 @@ it("waits neither for a backend that exists, nor for one that names its own depe
   const [first] = startBackendsFirst(new Map([web, define("db", "", [5432])]), [{ name: "db" }]);
   expect(first).toMatchObject({ after: [], dependsOn: ["db"] });
   expect(startBackendsFirst(new Map([web, define("db", "", [5432], ["web"])]), [])[0]?.after).toEqual([]);
+});
+
+it("explains a wait only if the file does not ask for it", () => {
+  const services = new Map([define("web", "Listen=80", [80]), define("db", "", [5432]), define("job", "", [], ["db"])]);
+  expect(explainStartOrder(startBackendsFirst(services, []))).toEqual([
+    expect.stringMatching(/^web: starts after db /),
+  ]);
+  expect(explainStartOrder(startBackendsFirst(services, [{ name: "db" }]))).toEqual([]);
 });

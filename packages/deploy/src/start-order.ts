@@ -30,3 +30,12 @@ export function startBackendsFirst(
     return { ...one, dependsOn: backends, after, afterStart: after };
   });
 }
+
+/** Returns a line for each service that waits for another one although its file does not say so. */
+export function explainStartOrder(services: readonly Pick<Definition, "name" | "after" | "dependsOn">[]): string[] {
+  const waiting = services.filter(({ after, dependsOn }) => dependsOn !== undefined && after.length > 0);
+  return waiting.map(
+    ({ name, after }) =>
+      `${name}: starts after ${after.join(", ")} this first time, in case it needs a service that is less widely published (to choose the order, add depends_on)`,
+  );
+}

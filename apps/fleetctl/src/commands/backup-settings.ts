@@ -11,7 +11,7 @@ import {
   parseLocationVariables,
   translateVariables,
 } from "@keelson/volumes/recovery";
-import type { Flags } from "../commands.ts";
+import type { Flags } from "../flags.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { followOperations } from "../operations.ts";
 import { findMachine } from "./machines.ts";

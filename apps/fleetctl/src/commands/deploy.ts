@@ -1,6 +1,7 @@
 import { listServiceKeys, nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import {
   type DeployHost,
+  explainStartOrder,
   isProjectPath,
   printProject,
   type ReadOptions,
@@ -12,12 +13,14 @@ import {
 import { hashOfUnit } from "@keelson/fleet/client";
 import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, type Definition, serviceName } from "@keelson/services/definition";
+import { CoreError } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
 import { formatAccess } from "../access-text.ts";
 import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
 import { readOrigin } from "../deploy/origin.ts";
+import { explainPastedText } from "../deploy/pasted-text.ts";
 import { planRenewal, type Renewal, renewVolumes, showRenewal } from "../deploy/renewal.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
@@ -63,6 +66,15 @@ export function openProject({ io, env }: Context, options: Parameters<typeof rea
 
 /** Runs `fleetctl deploy`. One request starts the deploy; the cluster completes it also without this process. */
 export async function deploy(context: Context, args: readonly string[], flags: DeployFlags): Promise<number> {
+  try {
+    return await deployFiles(context, args, flags);
+  } catch (error) {
+    if (error instanceof CoreError) error.message = await explainPastedText(error.message, context.io.readFile);
+    throw error;
+  }
+}
+
+async function deployFiles(context: Context, args: readonly string[], flags: DeployFlags): Promise<number> {
   const { io, client, services } = context;
   const host = createHost(io);
   const { isDryRun, mayRevert, range, image, forgetData, isPruning } = flags;
@@ -190,6 +202,7 @@ async function sendRequest(
   if (renewal !== undefined) await renewVolumes(context, renewal);
   onRequest?.();
   const started = await services.deploy(request);
+  for (const line of explainStartOrder(request.services)) io.out(`${line}\n`);
   const exitCode = await follow(context, started, flags);
   // A revision that was reverted may still need the orphans.
   const later = exitCode === 0 ? pruned.filter(({ name }) => !started.displaced?.includes(name)) : [];
