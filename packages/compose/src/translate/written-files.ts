@@ -62,7 +62,7 @@ export function mountWrittenFiles(files: readonly Mount[], data: readonly Mount[
       if (mount.isReadOnly) continue;
       node.warn(
         isData
-          ? `copies ${source} to ${path}, which pins the service; later deploys update it unless the container has changed it; if the container only reads it, add :ro`
+          ? `copies ${source} to ${path}, which pins the service; if it is below 1 MiB, later deploys update it unless the container has changed it; if the container only reads it, add :ro`
           : `gives each replica its own copy of ${source}, whose changes are neither shared nor backed up; if the container only reads it, add :ro`,
       );
     }
