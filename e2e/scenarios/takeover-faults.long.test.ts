@@ -37,11 +37,20 @@ const SITE = `services:
     image: box
     init: true
     restart: unless-stopped
-    command: sh -c 'test ! -e "$$BREAKS" && exec httpd -f -h /www'
+    command: sh -c 'test ! -e "$$BREAKS" && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     environment: [BREAKS]
     ports: ["8080:80"]
     volumes: [/www/anonymous, "./my files:/www/files", /srv/site:/www/absolute]`;
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
+const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
+const ALBUM_RECORD = {
+  version: 1,
+  phase: "done",
+  containers: [],
+  copies: [],
+  paths: ["/var/lib/rkt/projects/album/uploads"],
+  services: ["album-web"],
+};
 
 // Each test goes on where the previous one has ended.
 describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scaled(1_200_000) }, () => {
@@ -136,7 +145,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await sh("fleetctl destroy .");
   });
 
-  it("returns to Docker on another server when the deploy fails", async () => {
+  it("returns to Docker on another server when the deploy fails, with what the service has written", async () => {
     await addDockerServer(servers, "m2");
     await servers.on("m1", "mkdir -p .ssh; ssh-keygen -qN '' -f .ssh/id_ed25519; cp .ssh/id_ed25519.pub /disk");
     await servers.on("m2", "mkdir -p .ssh; cp /disk/id_ed25519.pub .ssh/authorized_keys; systemctl start ssh");
@@ -148,7 +157,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       "m2",
     );
     await expect(inSite(`BREAKS=/bin/sh ${OVER_SSH}`)).rejects.toThrow("site runs on Docker again");
-    expect(await eventually(READ_SITE, "m2")).toBe("old\n".repeat(3));
+    expect(await eventually(READ_SITE, "m2")).toBe("last\n".repeat(3));
     expect(await inSite("fleetctl list-services --no-legend; docker ps --quiet")).toBe("");
   });
 
@@ -162,5 +171,18 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     );
     await inSite("docker compose up -d", "m2");
     expect(await eventually(READ_SITE, "m2")).toBe("new\n".repeat(3));
+  });
+
+  it("protects the files of a project that release 0.6.0 has taken over", async () => {
+    const inAlbum = (script: string) => servers.on("m1", `mkdir -p album/uploads; cd album\n${script}`);
+    // That release sent such a directory with each deploy, and recorded the takeover only on the machine.
+    await inAlbum(`echo '${ALBUM}' >compose.yaml; echo one >uploads/photo; fleetctl deploy .
+      echo '${JSON.stringify(ALBUM_RECORD)}' >/var/lib/rkt/takeovers/album.json`);
+    const said = await inAlbum("mv uploads/photo uploads/other; fleetctl deploy .");
+    expect(said).toMatch(/Your copy of \.\/uploads differs .* is not sent\. To send it, run rsync/);
+    expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("photo\n");
+    expect(await inAlbum("fleetctl deploy .")).toBe("album-web: unchanged\n");
+    await inAlbum("rm /var/lib/rkt/projects/album/uploads/photo; fleetctl rollback album");
+    expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("");
   });
 });

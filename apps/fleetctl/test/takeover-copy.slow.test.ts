@@ -1,10 +1,12 @@
 // The copy of a takeover, with the real rsync.
 import { spawnSync } from "node:child_process";
-import { mkdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { readOptional } from "@keelson/host/optional";
 import { eventually, startProcess, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
+import { THIS_MACHINE } from "../src/takeover/computer.ts";
+import { Transfer } from "../src/takeover/transfer.ts";
 
 const isSupported = process.platform === "linux" && spawnSync("rsync", ["--version"]).status === 0;
 if (!isSupported) process.stdout.write("skipped: the copy of a takeover: it needs rsync on Linux\n");
@@ -48,3 +50,29 @@ it.skipIf(!isSupported)(
     }
   },
 );
+
+it.skipIf(!isSupported)("updates a directory that holds the project, without renaming it", async () => {
+  await using home = await tempDir();
+  const write = async (path: string, text: string, seconds: number) => {
+    await mkdir(dirname(home.join(path)), { recursive: true });
+    await writeFile(home.join(path), text);
+    await utimes(home.join(path), seconds, seconds);
+  };
+  for (const name of ["rows", "done.job", "compose.yaml"]) await write(`shop/${name}`, "Docker", 1);
+  for (const name of ["rows", "app.js", "compose.yaml"]) await write(`copy/${name}`, "cluster", 2);
+  await write("shop/app.js", "user", 60);
+  const { ino } = await stat(home.join("shop"));
+  const copy = { name: "shop", from: home.join("copy"), to: home.join("shop"), isFile: false };
+  const transfer = new Transfer(THIS_MACHINE, THIS_MACHINE, [{ ...copy, projectFiles: ["compose.yaml"] }]);
+  const { signal } = new AbortController();
+  await transfer.measure(signal);
+  await transfer.begin(signal, () => {});
+  await transfer.complete(signal);
+  const [kept = ""] = await transfer.install();
+
+  const names = await readdir(copy.to);
+  const texts = await Promise.all(names.map(async (name) => `${name} ${await readFile(join(copy.to, name), "utf8")}`));
+  expect(texts).toEqual(["app.js user", "compose.yaml Docker", "rows cluster"]);
+  expect((await stat(copy.to)).ino).toBe(ino);
+  expect(await readdir(kept)).toEqual(["done.job", "rows"]);
+});

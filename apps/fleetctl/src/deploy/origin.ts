@@ -1,10 +1,12 @@
 // What a deploy must know about a project that was taken over from Docker.
+import { realpath } from "node:fs/promises";
 import { posix, resolve } from "node:path";
 import { nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
 import { ApiError } from "@keelson/fleet/client";
 import { readOptional } from "@keelson/host/optional";
 import type { OriginEntity, ServiceEntity } from "@keelson/services/client";
 import { quoteShellWord } from "@keelson/types";
+import { containerMounts } from "@keelson/unit";
 import { isBelow, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { ifUnanswered, isUnsupported } from "../if-unanswered.ts";
 import type { Context } from "../io.ts";
@@ -24,12 +26,16 @@ export function describeCopies(project: string, paths: readonly string[]): Store
 
 /** Release 0.6.0 has recorded a takeover only on its machine. This brings that fact into the cluster. */
 async function findEarlierTakeover(context: Context, name: string, own: readonly ServiceEntity[], isDryRun: boolean) {
-  const origin = describeCopies(
-    name,
-    own.flatMap(({ volumes = [] }) => volumes.map(({ path }) => path)),
-  );
-  if (origin.paths.length === 0 || !(await context.client.features()).has("dockerOrigins")) return undefined;
+  const volumes = own.flatMap((service) => service.volumes ?? []).map(({ path }) => path);
+  if (describeCopies(name, volumes).paths.length === 0) return undefined;
+  if (!(await context.client.features()).has("dockerOrigins")) return undefined;
   if (!(await inspectPaths(context, [locateRecord(name)])).some(({ exists }) => exists)) return undefined;
+  // A read-only directory with a writable part was copied too, but is no volume.
+  const units = (await context.client.units()).filter((unit) =>
+    own.some((one) => unit.name.startsWith(`${one.name}@`)),
+  );
+  const mounted = units.flatMap(({ options }) => containerMounts(options, undefined)).map(({ source }) => source);
+  const origin = describeCopies(name, [...volumes, ...mounted]);
   if (!isDryRun) await context.services.call("setOrigin", { origin }, name);
   return origin;
 }
@@ -53,13 +59,18 @@ export async function readOrigin(
   const paths: OriginPath[] = [];
   for (const { source, path, digest } of origin.paths) {
     const local = resolve(project.directory, source);
-    const found = isMachine && local === path ? NOTHING : await digestFiles(local);
+    const found = isMachine && (await isSameFile(local, path)) ? NOTHING : await digestFiles(local);
     const machine = volumes.find((volume) => volume.path === path)?.machine ?? "MACHINE";
     const isSame = found === NOTHING || (found !== undefined && found === digest);
     const warning = isSame ? undefined : explainUnsent(project, local, `${machine}:${path}`, found);
     paths.push({ source, path, warning, isRepeated: found === undefined });
   }
   return { paths, keepsPorts: origin.keepsPorts };
+}
+
+async function isSameFile(a: string, b: string): Promise<boolean> {
+  const resolveLinks = (path: string) => realpath(path).catch(() => path);
+  return (await resolveLinks(a)) === (await resolveLinks(b));
 }
 
 /** An earlier fleetd does not know the call, and refuses it to the credential of a project. */

@@ -47,6 +47,11 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const ours = isElsewhere ? await readFirewall(THIS_MACHINE) : theirs;
   const networks = [...docker.containers, ...docker.others].flatMap(({ attachments }) => attachments);
   for (const one of successions) comparePorts(one, { hasIpv6: theirs.hasIpv6, isElsewhere, networks }, findings);
+  if (moving.some(({ isRunning }) => isRunning))
+    for (const { name } of moving.filter((container) => !container.isRunning && isPublic(container)))
+      findings.refuse(
+        `${name} is stopped, but its service would start and open its ports. Start it, or give the service a profile`,
+      );
   for (const container of leftOut) checkIngress(container, theirs, ours, findings);
 
   const exposed = [...moving, ...leftOut].find(isPublic);

@@ -4,6 +4,7 @@ import { formatSize } from "@keelson/cli";
 import type { Origin, Project } from "@keelson/compose";
 import type { ImagePusher, ReadOptions } from "@keelson/deploy";
 import { ApiError } from "@keelson/fleet/client";
+import { makeDirectories } from "@keelson/host/files";
 import type { Definition } from "@keelson/services/definition";
 import { requireRoom } from "@keelson/volumes/copy";
 import { describeCopies } from "../deploy/origin.ts";
@@ -177,8 +178,9 @@ export class Takeover {
     const { guard } = site;
     const used = services.flatMap(({ adopted = [] }) => adopted.flatMap(({ paths }) => paths));
     try {
-      const origin = await storeOrigin(project, this.origin, listMountedPaths(project, services));
-      await THIS_MACHINE.run('mkdir -p "${1%/*}"; chmod 700 "${1%/*}"', [locateBackups(site.project)]);
+      const replicas = services.flatMap((definition) => listReplicas(project, definition));
+      const origin = await storeOrigin(project, this.origin, replicas, docker.containers);
+      await makeDirectories(posix.dirname(locateBackups(site.project)), 0o700);
       await copyWhileInUse(context, transfer, backup);
       const { containers } = await readDockerProject(site);
       if (listIds(containers) !== listIds(docker.containers))
@@ -285,8 +287,3 @@ const listIds = (containers: readonly DockerContainer[]): string =>
 
 const readStoredOrigin = (site: Site, record: TakeoverRecord) =>
   record.origin ?? describeCopies(site.project, record.paths);
-
-function listMountedPaths(project: Project, services: readonly Definition[]): string[] {
-  const mounts = services.flatMap((one) => listReplicas(project, one)).flatMap((replica) => replica.mounts);
-  return mounts.map(({ path }) => path).filter((path) => path !== undefined);
-}

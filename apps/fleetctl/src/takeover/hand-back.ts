@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import { formatSize } from "@keelson/cli";
 import type { Project } from "@keelson/compose";
+import { overlap } from "@keelson/services/definition";
 import { isWithin } from "@keelson/volumes/copy";
 import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
@@ -19,7 +20,7 @@ export const reverse = (copy: Copy): Copy => ({ ...copy, from: copy.to, to: copy
 /** A directory that holds the project is never renamed, and the project's own files in it stay as the user has them. */
 function protectProject(copy: Copy, site: Site, project: Project, containers: readonly DockerContainer[]): Copy {
   const known = containers.map(({ directory }) => directory).filter((directory) => directory !== undefined);
-  const here = site.address === undefined ? [project.directory] : [];
+  const here = site.address === undefined ? [posix.resolve(project.directory)] : [];
   const held = [...known, ...here].filter((directory) => isWithin(directory, copy.to));
   if (held.length === 0) return copy;
   const files = [
@@ -54,8 +55,7 @@ export async function finishReturn(context: Context, site: Site, project: Projec
   await saveRecord(site.project, { ...record, phase: "returned" });
   const { containers } = await readDockerProject(site);
   await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
-  const isOfUser = ({ from }: Copy) => isWithin(from, project.directory) || isWithin(project.directory, from);
-  const outdated = record.copies.filter((copy) => !isOfUser(copy));
+  const outdated = record.copies.filter(({ from }) => !overlap(from, posix.resolve(project.directory)));
   for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
   await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error;

@@ -8,7 +8,7 @@ export interface InspectedContainer {
   readonly Id: string;
   readonly Name: string;
   readonly Image: string;
-  readonly Config: { readonly Image: string; readonly Labels: Texts };
+  readonly Config: { readonly Image: string; readonly Labels: Texts; readonly Env?: readonly string[] | null };
   readonly State: { readonly Running: boolean; readonly StartedAt: string };
   readonly HostConfig: {
     readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };

@@ -50,6 +50,8 @@ export interface DockerContainer {
   readonly dependsOn: readonly string[];
   readonly imageName: string;
   readonly imageId: string;
+  /** As `NAME=VALUE`. They may contain passwords. */
+  readonly variables: readonly string[];
   /** The value of `docker update --restart`. */
   readonly restart: string;
   readonly isRunning: boolean;
@@ -155,6 +157,7 @@ function describeContainer(
     dependsOn: label("depends_on")?.match(/(?<=^|,)[^:,]+/g) ?? [],
     imageName: found.Config.Image,
     imageId: found.Image,
+    variables: found.Config.Env ?? [],
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
     startedAt: found.State.StartedAt,

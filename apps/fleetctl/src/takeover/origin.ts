@@ -1,13 +1,15 @@
 // Says where the services will find the directories and files that Docker's containers have mounted.
 import { resolve } from "node:path";
-import { locateCopy, nameSource, type Origin, type Project } from "@keelson/compose";
+import { locateCopy, nameOf, nameSource, type Origin, type Project } from "@keelson/compose";
+import { overlap } from "@keelson/services/definition";
 import { digestFiles } from "../deploy/digest.ts";
 import type { StoredOrigin } from "../deploy/origin.ts";
-import { type DockerContainer, isInDataRoot } from "./inventory.ts";
+import { type DockerContainer, type DockerMount, isInDataRoot } from "./inventory.ts";
+import type { Replica } from "./replicas.ts";
 
 /**
- * Returns all paths that Docker has mounted. On the same server they stay where they are. From another one, those that a
- * container may write to are copied, and deploys send the rest.
+ * Returns all paths that Docker has mounted. On the same server they stay where they are. From another one, those are
+ * copied that have writable parts, and deploys send the rest.
  */
 export function listOriginPaths(
   project: Project,
@@ -15,13 +17,14 @@ export function listOriginPaths(
   isElsewhere: boolean,
 ): Origin {
   const paths = new Map<string, string>();
+  const written = listSources(containers, ({ isWritable }) => isWritable).filter((path) => path !== "/");
   // A container that is left over from another directory must not decide.
   const sorted = containers.toSorted((a, b) => Number(a.isRunning) - Number(b.isRunning));
-  for (const { directory = project.directory, mounts } of sorted.filter(({ isOneOff }) => !isOneOff))
-    for (const { source: path, isWritable } of mounts) {
-      if (path === undefined || isInDataRoot(path) || (isElsewhere && !isWritable)) continue;
-      const source = nameSource(directory, path);
-      paths.set(source, isElsewhere ? locateCopy(project.name, source) : path);
+  for (const container of sorted.filter(({ isOneOff }) => !isOneOff))
+    for (const path of listSources([container])) {
+      const source = nameSource(container.directory ?? project.directory, path);
+      if (!isElsewhere) paths.set(source, path);
+      else if (written.some((other) => overlap(other, path))) paths.set(source, locateCopy(project.name, source));
     }
   return {
     paths: [...paths].map(([source, path]) => ({ source, path })),
@@ -30,15 +33,25 @@ export function listOriginPaths(
   };
 }
 
-/** Returns what the cluster stores. `used` are the paths that the services mount. */
-export async function storeOrigin(project: Project, origin: Origin, used: readonly string[]): Promise<StoredOrigin> {
+/** Returns the paths of Docker's computer that some containers mount, apart from Docker's own volumes. */
+function listSources(containers: readonly DockerContainer[], isWanted = (_: DockerMount) => true): string[] {
+  const sources = containers.flatMap(({ mounts }) => mounts.filter(isWanted)).map(({ source }) => source);
+  return sources.filter((path) => path !== undefined).filter((path) => !isInDataRoot(path));
+}
+
+/** Returns what the cluster stores: the paths of the services, and those of stopped containers that may follow later. */
+export async function storeOrigin(
+  project: Project,
+  origin: Origin,
+  replicas: readonly Replica[],
+  containers: readonly DockerContainer[],
+): Promise<StoredOrigin> {
+  const later = containers.filter((one) => !replicas.some(({ service }) => service === nameOf(one.service)));
+  const used = [...replicas.flatMap(({ mounts }) => mounts.map(({ path }) => path)), ...listSources(later)];
   const paths: StoredOrigin["paths"] = [];
-  for (const { source, path } of origin.paths) {
-    const local = resolve(project.directory, source);
-    const isInPlace = origin.requires === "all";
-    // The service of another profile may come later.
-    if (used.includes(path) || (isInPlace && !source.startsWith("./..")))
-      paths.push({ source, path, digest: await digestFiles(isInPlace ? path : local) });
+  for (const { source, path } of origin.paths.filter((one) => used.includes(one.path))) {
+    const digest = await digestFiles(origin.requires === "all" ? path : resolve(project.directory, source));
+    paths.push({ source, path, digest });
   }
   return { paths, keepsPorts: origin.keepsPorts };
 }

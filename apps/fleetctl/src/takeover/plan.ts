@@ -35,6 +35,7 @@ const FILES_SHOWN = 5;
 export async function planTakeover(situation: Situation): Promise<Plan> {
   const findings = new Findings();
   checkContainers(situation, findings);
+  checkVariables(situation, findings);
   const data = await planData(situation, findings);
   await checkLooseFiles(situation, findings);
   await checkAccess(situation, findings);
@@ -69,6 +70,22 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
       findings.refuse(
         `Docker has no container of the service ${service}, so its data cannot be found. Run docker compose create there`,
       );
+}
+
+/** A variable that was set only in another shell may hold a password, or the name of the database. */
+function checkVariables({ project, docker, replicas }: Situation, findings: Findings): void {
+  for (const { container } of listSuccessions(replicas, docker.containers)) {
+    if (container.variables.length === 0) continue;
+    const wanted = project.services.get(container.service)?.peek("environment")?.fields ?? [];
+    const changed = [...wanted].filter(([name, node]) => {
+      const present = container.variables.find((one) => one.startsWith(`${name}=`))?.slice(name.length + 1);
+      return Boolean(present) && present !== (node.value === null ? undefined : node.text);
+    });
+    if (changed.length > 0)
+      findings.refuse(
+        `${container.name} has another value for ${changed.map(([name]) => name).join(", ")} than this deploy. Set the variables, or name the --env-file, as you did for Docker. If you want the new value, run docker compose up -d first`,
+      );
+  }
 }
 
 async function checkLooseFiles({ site, docker, replicas, forgetData }: Situation, findings: Findings): Promise<void> {

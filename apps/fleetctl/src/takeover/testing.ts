@@ -23,6 +23,7 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   dependsOn: [],
   imageName: service,
   imageId: `sha256:${service}`,
+  variables: [],
   restart: "no",
   isRunning: true,
   startedAt: "2027-01-01T10:00:00Z",
