@@ -7,9 +7,10 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Computer } from "../src/takeover/computer.ts";
 import type { DockerContainer } from "../src/takeover/inventory.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
-import { planTakeover, type Situation } from "../src/takeover/plan.ts";
+import { planTakeover } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import type { Site } from "../src/takeover/site.ts";
+import type { Situation } from "../src/takeover/situation.ts";
 import { containerOf, mountOf } from "../src/takeover/testing.ts";
 
 describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {

@@ -4,17 +4,15 @@ import { posix, resolve } from "node:path";
 import { nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
 import { ApiError } from "@keelson/fleet/client";
 import { readOptional } from "@keelson/host/optional";
-import type { OriginEntity, ServiceEntity } from "@keelson/services/client";
+import type { ServiceEntity } from "@keelson/services/client";
 import { quoteShellWord } from "@keelson/types";
 import { containerMounts } from "@keelson/unit";
 import { isBelow, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { ifUnanswered, isUnsupported } from "../if-unanswered.ts";
 import type { Context } from "../io.ts";
-import { locateRecord } from "../takeover/record.ts";
+import { locateRecord, type StoredOrigin } from "../takeover/record.ts";
 import { digestFiles, NOTHING } from "./digest.ts";
 import { inspectPaths } from "./machine-paths.ts";
-
-export type StoredOrigin = NonNullable<OriginEntity["origin"]>;
 
 /** Returns the origin of a project whose relative paths release 0.6.0 has copied to `paths`. */
 export function describeCopies(project: string, paths: readonly string[]): StoredOrigin {

@@ -13,8 +13,8 @@ import {
 } from "./firewall-rules.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listNeighbours, listSuccessions } from "./matching.ts";
-import type { Situation } from "./plan.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
+import type { Situation } from "./situation.ts";
 
 const INGRESS_PORTS = [80, 443];
 

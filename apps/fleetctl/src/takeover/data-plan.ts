@@ -10,8 +10,8 @@ import type { Findings } from "./findings.ts";
 import { isInDataRoot } from "./inventory.ts";
 import { listSuccessions, listWriters, matchData, nameMount, type OtherMount, type Pair } from "./matching.ts";
 import { hasFiles, hasSameFiles, type Probe, probe } from "./paths.ts";
-import type { Situation } from "./plan.ts";
 import { locateBackups } from "./record.ts";
+import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
 export interface DataPlan {

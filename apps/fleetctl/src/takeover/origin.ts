@@ -3,8 +3,8 @@ import { resolve } from "node:path";
 import { locateCopy, nameOf, nameSource, type Origin, type Project } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
 import { digestFiles } from "../deploy/digest.ts";
-import type { StoredOrigin } from "../deploy/origin.ts";
 import { type DockerContainer, type DockerMount, isInDataRoot } from "./inventory.ts";
+import type { StoredOrigin } from "./record.ts";
 import type { Replica } from "./replicas.ts";
 
 /**
@@ -17,11 +17,12 @@ export function listOriginPaths(
   isElsewhere: boolean,
 ): Origin {
   const paths = new Map<string, string>();
-  const written = listSources(containers, ({ isWritable }) => isWritable).filter((path) => path !== "/");
+  const writable = containers.flatMap(({ mounts }) => mounts).filter(({ isWritable }) => isWritable);
+  const written = listSources(writable).filter((path) => path !== "/");
   // A container that is left over from another directory must not decide.
   const sorted = containers.toSorted((a, b) => Number(a.isRunning) - Number(b.isRunning));
   for (const container of sorted.filter(({ isOneOff }) => !isOneOff))
-    for (const path of listSources([container])) {
+    for (const path of listSources(container.mounts)) {
       const source = nameSource(container.directory ?? project.directory, path);
       if (!isElsewhere) paths.set(source, path);
       else if (written.some((other) => overlap(other, path))) paths.set(source, locateCopy(project.name, source));
@@ -33,9 +34,9 @@ export function listOriginPaths(
   };
 }
 
-/** Returns the paths of Docker's computer that some containers mount, apart from Docker's own volumes. */
-function listSources(containers: readonly DockerContainer[], isWanted = (_: DockerMount) => true): string[] {
-  const sources = containers.flatMap(({ mounts }) => mounts.filter(isWanted)).map(({ source }) => source);
+/** Returns the paths of Docker's computer behind some mounts, apart from Docker's own volumes. */
+function listSources(mounts: readonly DockerMount[]): string[] {
+  const sources = mounts.map(({ source }) => source);
   return sources.filter((path) => path !== undefined).filter((path) => !isInDataRoot(path));
 }
 
@@ -47,7 +48,10 @@ export async function storeOrigin(
   containers: readonly DockerContainer[],
 ): Promise<StoredOrigin> {
   const later = containers.filter((one) => !replicas.some(({ service }) => service === nameOf(one.service)));
-  const used = [...replicas.flatMap(({ mounts }) => mounts.map(({ path }) => path)), ...listSources(later)];
+  const used = [
+    ...replicas.flatMap(({ mounts }) => mounts.map(({ path }) => path)),
+    ...listSources(later.flatMap(({ mounts }) => mounts)),
+  ];
   const paths: StoredOrigin["paths"] = [];
   for (const { source, path } of origin.paths.filter((one) => used.includes(one.path))) {
     const digest = await digestFiles(origin.requires === "all" ? path : resolve(project.directory, source));

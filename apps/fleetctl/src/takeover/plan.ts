@@ -1,6 +1,5 @@
 // Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
-import { nameOf, type Project } from "@keelson/compose";
-import type { VolumeEntity } from "@keelson/services/client";
+import { nameOf } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
@@ -8,21 +7,8 @@ import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
 import { listLooseFiles } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
-import type { NewReplica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
-
-export interface Situation {
-  readonly site: Site;
-  readonly project: Project;
-  readonly docker: DockerProject;
-  readonly replicas: readonly NewReplica[];
-  /** The volumes of the cluster. */
-  readonly volumes: readonly VolumeEntity[];
-  /** The paths that an earlier takeover of this project has filled. */
-  readonly earlier: readonly string[];
-  readonly forgetData: readonly string[];
-  readonly skipsBackup?: boolean;
-}
+import type { Situation } from "./situation.ts";
 
 export interface Plan extends DataPlan {
   /** What happens to everything that is not copied, in words. */

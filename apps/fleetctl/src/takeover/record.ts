@@ -2,14 +2,16 @@
 import { rm } from "node:fs/promises";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
+import type { OriginEntity } from "@keelson/services/client";
 import { parseJsonObject } from "@keelson/types";
-import type { StoredOrigin } from "../deploy/origin.ts";
 import { CommandError } from "../io.ts";
 import type { Remembered } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
 import type { Copy } from "./transfer.ts";
 
 const DIRECTORY = "/var/lib/rkt/takeovers";
+
+export type StoredOrigin = NonNullable<OriginEntity["origin"]>;
 
 export interface TakeoverRecord {
   readonly version: 1;
