@@ -1,5 +1,5 @@
 // The plan of a takeover, on real directories. Docker's containers are made up.
-import { mkdir, realpath, writeFile } from "node:fs/promises";
+import { mkdir, realpath, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
@@ -41,8 +41,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   function plan(container: Partial<DockerContainer>, mounts: readonly ReplicaMount[], more: Partial<Situation> = {}) {
     const docker = new Computer("the server");
     const run = docker.run.bind(docker);
-    vi.spyOn(docker, "run").mockImplementation(async (script, args) =>
-      / diff /.test(script) ? changes : await run(script, args),
+    vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) =>
+      / diff /.test(script) ? changes : await run(script, ...rest),
     );
     return planTakeover({
       site: { project: "shop", docker } as Site,
@@ -80,11 +80,24 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     ];
     const ours = [dataAt("/a", "keelson/a"), { target: "/c", kind: "temporary" } as const];
     changes = "C /etc\nA /etc/odd\u001b[2J\nC /usr\nD /usr/gone\nA /tmp/x\nA /app/__pycache__/x.pyc\n";
-    const message = await plan({ mounts }, ours).catch((error: Error) => error.message);
-    const forgetData = String(message).match(/(?<=--forget-data )\S+/g) ?? [];
+    const message = await plan({ mounts }, ours).then(
+      () => "accepted",
+      (error: Error) => error.message,
+    );
+    const forgetData = message.match(/(?<=--forget-data )\S+/g) ?? [];
     expect(forgetData).toEqual(["plugin", "removed", "scratch", "shop-web-1"]);
     expect(message).toContain("would stay behind: /etc/odd?[2J. ");
     expect((await plan({ mounts }, ours, { forgetData })).steps).toHaveLength(4);
+  });
+
+  it("accepts directories, and files of the image whose owner has changed", async () => {
+    await utimes(join(root, "site.conf"), 1, 1);
+    await utimes(join(root, "uploads/photo"), 1, 1);
+    // Seen from there, the test's files are not in /tmp.
+    const base = `/usr/..${root}`;
+    changes = `C ${base}/site.conf\nA ${base}/uploads/photo\nA ${base}/docker\nC ${base}/compose.yaml\n`;
+    const container = { pid: process.pid, createdAt: "2020-01-01T00:00:00.5Z" };
+    await expect(plan(container, [])).rejects.toThrow(`behind: ${base}/compose.yaml, ${base}/uploads/photo. `);
   });
 
   it("refuses a file that differs from the containers", async () => {

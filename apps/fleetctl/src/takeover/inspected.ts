@@ -7,9 +7,10 @@ type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: str
 export interface InspectedContainer {
   readonly Id: string;
   readonly Name: string;
+  readonly Created: string;
   readonly Image: string;
   readonly Config: { readonly Image: string; readonly Labels: Texts; readonly Env?: readonly string[] | null };
-  readonly State: { readonly Running: boolean; readonly StartedAt: string };
+  readonly State: { readonly Running: boolean; readonly Pid: number; readonly StartedAt: string };
   readonly HostConfig: {
     readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };
     readonly PortBindings?: Bindings;

@@ -1,6 +1,4 @@
 // Asks Docker what it has.
-import { isScratchPath } from "@keelson/unit";
-import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { type Computer, DOCKER } from "./computer.ts";
 import type { InspectedContainer, InspectedNetwork, InspectedVolume } from "./inspected.ts";
 
@@ -55,6 +53,9 @@ export interface DockerContainer {
   /** The value of `docker update --restart`. */
   readonly restart: string;
   readonly isRunning: boolean;
+  /** Its first process, while it runs. */
+  readonly pid: number | undefined;
+  readonly createdAt: string;
   /** Changes with each start. */
   readonly startedAt: string;
   readonly mounts: readonly DockerMount[];
@@ -160,6 +161,8 @@ function describeContainer(
     variables: found.Config.Env ?? [],
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
+    pid: found.State.Pid || undefined,
+    createdAt: found.Created,
     startedAt: found.State.StartedAt,
     ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
     networks: joined.filter((name) => name !== "bridge"),
@@ -172,19 +175,4 @@ function describeContainer(
       isWritable: RW,
     })),
   };
-}
-
-/** Files that programs create again by themselves. */
-const DISPOSABLE = /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)/;
-
-/** Returns the files that a container has written outside of its mounts, apart from temporary ones. */
-export async function listLooseFiles(docker: Computer, { id, mounts }: DockerContainer): Promise<string[]> {
-  const lines: string[] = (await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm) ?? [];
-  // Each directory is listed in front of its files, also if they were deleted.
-  const sorted = lines.map((line) => `${line.slice(2)}/`).toSorted();
-  return sorted
-    .filter((path, i) => sorted[i + 1]?.startsWith(path) !== true)
-    .map((path) => path.slice(0, -1))
-    .filter((path) => !isScratchPath(path) && !DISPOSABLE.test(path) && !lines.includes(`D ${path}`))
-    .filter((path) => !mounts.some(({ target }) => isWithin(path, target) || isBelow(target, path)));
 }

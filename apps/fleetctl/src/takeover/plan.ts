@@ -5,7 +5,7 @@ import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
-import { listLooseFiles } from "./inventory.ts";
+import { listLooseFiles } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";

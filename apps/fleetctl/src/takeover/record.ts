@@ -32,7 +32,7 @@ export interface TakeoverRecord {
   /** The directories that came from Docker, including those that are used in place. The script rt-seed looks for them. */
   readonly paths: readonly string[];
   readonly services: readonly string[];
-  /** What the cluster is told. The script rt-forward looks for its `keepsPorts`. Missing in release 0.6.0. */
+  /** The origin that the cluster stores. The script rt-forward looks for its `keepsPorts`. Missing in release 0.6.0. */
   readonly origin?: StoredOrigin;
 }
 

@@ -26,6 +26,8 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   variables: [],
   restart: "no",
   isRunning: true,
+  pid: undefined,
+  createdAt: "2027-01-01T09:00:00Z",
   startedAt: "2027-01-01T10:00:00Z",
   mounts: [],
   ports: [],

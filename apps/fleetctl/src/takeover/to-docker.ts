@@ -1,4 +1,4 @@
-// `fleetctl destroy --to-docker`, the way back. It plans anew on each attempt, and leaves alone what is used in place.
+// `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in place.
 import { posix } from "node:path";
 import { nameOf, type Project } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
