@@ -63,6 +63,7 @@ it("lists what the credential of a project may do with every call of the API", (
       ],
       "only for the project": [
         "DELETE /services/:name",
+        "GET /projects/:name/origin",
         "GET /projects/:name/releases",
         "GET /services/:name",
         "GET /services/:name/failure-log",
@@ -134,6 +135,7 @@ it("lists what the credential of a project may do with every call of the API", (
         "PUT /ingress",
         "PUT /machines/:name/cordon",
         "PUT /network",
+        "PUT /projects/:name/origin",
         "PUT /receivers/:name",
         "PUT /units/:name",
         "PUT /units/:name/place",
