@@ -69,7 +69,8 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   try {
     return await deployFiles(context, args, flags);
   } catch (error) {
-    if (error instanceof CoreError) error.message = await explainPastedText(error.message, context.io.readFile);
+    if (error instanceof CoreError)
+      error.message = await explainPastedText(error.message, (path) => context.io.readFile(path));
     throw error;
   }
 }

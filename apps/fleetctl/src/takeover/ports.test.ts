@@ -43,7 +43,7 @@ it.for<Case>([
 ])("keeps a port %s", (given) => {
   const { steps, problems } = compare(given);
   expect(problems).toEqual([]);
-  expect(steps).toEqual([`publish port ${given[2].ports} of web`]);
+  expect(steps).toEqual([`publish port ${given[2].ports?.join()} of web`]);
 });
 
 it.for<[...Case, RegExp]>([
