@@ -19,8 +19,8 @@ function generatePort(random: Prng, server: ServerFeatures, published: number): 
   const protocol = random.chance(0.2) ? "udp" : "tcp";
   const count = random.chance(0.15) ? 3 : 1;
   const address = random.pick(BIND_ADDRESSES);
-  // On IPv6, UDP and ranges are an obstacle, and those have their own rate.
-  const avoidsIpv6 = server.hasIpv6 && address === undefined && (protocol === "udp" || count > 1);
+  // UDP on IPv6 is an obstacle, and those have their own rate.
+  const avoidsIpv6 = address === undefined && protocol === "udp";
   const rule = server.hasDockerUser && random.chance(0.5) ? random.pick(RULES) : undefined;
   return { ...makePlainPort(published), protocol, count, rule, address: avoidsIpv6 ? "0.0.0.0" : address };
 }

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Computer } from "../src/takeover/computer.ts";
 import type { DockerContainer } from "../src/takeover/inventory.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
-import { planTakeover } from "../src/takeover/plan.ts";
+import { planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
@@ -48,7 +48,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       site: { project: "shop", docker } as Site,
       project: openProject(),
       docker: { containers: [containerOf("web", container)], others: [], volumes: new Map() },
-      replicas: [{ service: "web", index: 1, mounts, isWanted: true, ports: [], ipv6Ports: [], proxiedPorts: [] }],
+      replicas: [{ service: "web", index: 1, mounts, ports: [], ipv6Ports: [], proxiedPorts: [] }],
       volumes: [],
       earlier: [],
       forgetData: [],
@@ -102,7 +102,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
 
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
-    await expect(plan({ service: "other", isRunning: false }, [])).rejects.toThrow("no container of the service web");
+    const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };
+    expect(() => requireContainers({} as Site, openProject(), docker)).toThrow("no container of the service web");
     await expect(plan({ variables: ["PASSWORD=other"] }, [])).rejects.toThrow(
       /^[^=]+ another value for PASSWORD [^=]+$/,
     );

@@ -64,7 +64,7 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const attached = moving.flatMap(({ attachments }) => attachments);
   for (const { chain, text } of isElsewhere ? [] : listDockerOnly(rules, attached))
     findings.refuse(
-      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}\nAdd the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
+      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Add the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
     );
   if (isElsewhere && moving.some(isPublic)) checkCopiedRules(theirs, ours, findings);
 }
@@ -108,6 +108,6 @@ function checkCopiedRules(theirs: Firewall, ours: Firewall, findings: Findings):
   const normalize = (text: string) => text.replaceAll(/ (-[io]) \S+/g, " $1");
   for (const { text } of own.filter((rule) => !ours.rules.some((one) => normalize(one.text) === normalize(rule.text))))
     findings.refuse(
-      `this machine lacks a firewall rule that guards Docker's ports: ${text}\nCreate the chain with iptables -N DOCKER-USER, add the rule, and have both restored at each boot`,
+      `this machine lacks a firewall rule that guards Docker's ports: ${text}. Create the chain with iptables -N DOCKER-USER, add the rule, and have both restored at each boot`,
     );
 }

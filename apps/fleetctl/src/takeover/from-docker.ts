@@ -105,7 +105,7 @@ export class Takeover {
       throw new CommandError(
         `Docker has not run ${name} since it was taken over, so the cluster has the newer data. Deploy without --from-docker`,
       );
-    if (switched === undefined) requireContainers(site, docker);
+    if (switched === undefined) requireContainers(site, project, docker);
     return new Takeover({ context, site, project, flags, docker, earlier, switched });
   }
 

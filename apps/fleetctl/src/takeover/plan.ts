@@ -1,5 +1,5 @@
 // Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
-import { nameOf } from "@keelson/compose";
+import { nameOf, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
@@ -30,13 +30,25 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
 }
 
 /** Only containers say where the data is and who reaches it. @throws CommandError */
-export function requireContainers(site: Site, docker: DockerProject): void {
-  if (docker.containers.length > 0) return;
-  const projects = new Set(docker.others.map(({ project }) => project).filter((name) => name !== undefined));
-  const choice = projects.size === 0 ? "" : ` To name another project, use -p. Docker has ${[...projects].join(", ")}`;
-  throw new CommandError(
-    `Docker on ${site.docker.name} has no containers of the Compose project ${site.project}. After docker compose down, run docker compose create there.${choice}`,
-  );
+export function requireContainers(site: Site, project: Project, docker: DockerProject): void {
+  if (docker.containers.length === 0) {
+    const projects = new Set(docker.others.map((other) => other.project).filter((name) => name !== undefined));
+    const choice =
+      projects.size === 0 ? "" : ` To name another project, use -p. Docker has ${[...projects].join(", ")}`;
+    throw new CommandError(
+      `Docker on ${site.docker.name} has no containers of the Compose project ${site.project}. After docker compose down, run docker compose create there.${choice}`,
+    );
+  }
+  const findings = new Findings();
+  for (const [key, service] of project.services) {
+    if (project.leftOut.has(key) || docker.containers.some((one) => one.service === key && !one.isOneOff)) continue;
+    const count = service.peek("deploy")?.peek("replicas") ?? service.peek("scale");
+    if (count?.text !== "0")
+      findings.refuse(
+        `Docker has no container of the service ${key}, so its data cannot be found. Run docker compose up -d there`,
+      );
+  }
+  findings.check();
 }
 
 function checkContainers({ project, docker, replicas }: Situation, findings: Findings): void {
@@ -50,12 +62,6 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
       );
     else findings.plan(`leave ${name} with Docker, together with any data that only it uses`);
   }
-  const existing = docker.containers.filter(({ isOneOff }) => !isOneOff).map(({ service }) => nameOf(service));
-  for (const { service } of replicas.filter(({ isWanted }) => isWanted))
-    if (!existing.includes(service))
-      findings.refuse(
-        `Docker has no container of the service ${service}, so its data cannot be found. Run docker compose create there`,
-      );
 }
 
 /** A variable that was set only in another shell may hold a password, or the name of the database. */

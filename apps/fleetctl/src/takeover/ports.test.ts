@@ -20,7 +20,7 @@ type Case = [title: string, docker: Partial<DockerContainer>, file: Partial<NewR
 
 function compare([, docker, file, surroundings]: Case): Findings {
   const findings = new Findings();
-  const empty = { service: "web", index: 1, mounts: [], isWanted: true, ports: [], ipv6Ports: [], proxiedPorts: [] };
+  const empty = { service: "web", index: 1, mounts: [], ports: [], ipv6Ports: [], proxiedPorts: [] };
   comparePorts(
     { container: containerOf("web", docker), replica: { ...empty, ...file }, isSurplus: false },
     { hasIpv6: true, isElsewhere: false, networks: [NETWORK], ...surroundings },
@@ -33,7 +33,7 @@ it.for<Case>([
   ["on all addresses", { ports: EVERYWHERE }, SAME, {}],
   ["of a stopped container", { ports: EVERYWHERE, isRunning: false }, SAME, {}],
   ["on loopback", { ports: [portOf("127.0.0.1")] }, { ports: ["127.0.0.1:8080/tcp"] }, {}],
-  ["for UDP on a server without IPv6", { ports: UDP }, { ports: ["8080/udp"] }, { hasIpv6: false }],
+  ["for UDP on IPv4", { ports: UDP.slice(0, 1) }, { ports: ["8080/udp"] }, {}],
   [
     "on the address of another server",
     { ports: [portOf("192.0.2.1")] },
@@ -52,7 +52,7 @@ it.for<[...Case, RegExp]>([
   ["that is random", { ports: [portOf("0.0.0.0", { port: undefined })] }, {}, {}, /random port/],
   ["that the proxy would get", { ports: EVERYWHERE }, { proxiedPorts: [8080] }, {}, /Remove mode: ingress/],
   ["on Docker's bridge", { ports: [portOf("172.18.0.1")] }, { ports: ["172.18.0.1:8080/tcp"] }, {}, /disappears/],
-  ["for UDP that IPv6 clients reach", { ports: UDP }, { ports: ["8080/udp"] }, {}, /0.0.0.0:8080:80\/udp/],
+  ["for UDP on ::1", { ports: UDP }, { ports: ["8080/udp"] }, { hasIpv6: false }, /0.0.0.0:8080:80\/udp/],
   ["that would open to IPv6", { ports: [portOf("0.0.0.0")] }, SAME, {}, /would open to IPv6/],
   ["in a network with IPv6", { ports: EVERYWHERE, attachments: [{ ...NETWORK, hasIpv6: true }] }, SAME, {}, /IPv6/],
 ])("refuses a port %s", ([title, docker, file, surroundings, message]) => {

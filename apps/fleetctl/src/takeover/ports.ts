@@ -79,7 +79,8 @@ function compareIpv6(container: DockerContainer, replica: NewReplica, { hasIpv6 
     const isOpen = one.protocol === "tcp" && replica.ipv6Ports.some((port) => port === one.port);
     const isSame = ({ address, port, protocol }: DockerPort) =>
       address === "::" && port === one.port && protocol === one.protocol;
-    const isKept = one.address === "::" && (!hasIpv6 || (isOpen && !isDirect));
+    // Even without an IPv6 address, the server's own programs may call localhost at ::1.
+    const isKept = one.address === "::" && isOpen && !(isDirect && hasIpv6);
     if (one.address.includes(":") && !isKept)
       refuse(`Keelson cannot serve the IPv6 clients of ${name} on port ${one.port} as Docker does`, one);
     else if (hasIpv6 && isOpen && !ports.some(isSame))

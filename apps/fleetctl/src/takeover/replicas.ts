@@ -34,8 +34,6 @@ export interface Replica {
 
 /** A container that a takeover is about to create. */
 export interface NewReplica extends Replica {
-  /** False if its service has no replicas, so that Docker has no container for it either. */
-  readonly isWanted: boolean;
   /** The ports that it publishes on its machine, as `[IP:]PORT/PROTOCOL`. */
   readonly ports: readonly string[];
   /** The TCP ports that also open to IPv6 clients, and those that the cluster's proxy serves. */
@@ -88,7 +86,6 @@ export function listReplicas(project: Pick<Project, "name" | "services">, defini
       service,
       index: i + 1,
       mounts: [...listMounts(options, unit, isKept ? unnamed : []), ...lost],
-      isWanted: settings.replicas !== 0,
       ports: publishedPorts(options),
       ipv6Ports: (settings.ipv6Ports ?? []).map(({ port }) => port),
       proxiedPorts: settings.listeners.map(({ port }) => port),

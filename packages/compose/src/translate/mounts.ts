@@ -56,7 +56,7 @@ export function translateMounts(
     else if (copied.includes(mount)) copyDirectory(mount, copied);
     else if (isRelative(mount)) sendReadOnly(mount);
     else if (mount.isFromDocker) mountFromDocker(mount);
-    else if (isAbsolute(mount.source)) mountMachinePath(mount);
+    else if (isAbsolute(mount.source)) mountMachinePath(mount, deployed.origin?.keepsPorts === true);
     else mountVolume(mount, own);
   }
   const pinned = colocate(project, [...data, ...files.kept], [...neighbours, ...pairs]);
@@ -98,13 +98,19 @@ function sendReadOnly(mount: Mount): void {
   addMount({ ...mount, isReadOnly: true }, literal(isEmpty ? `${source}/` : source));
 }
 
-function mountMachinePath(mount: Mount): void {
+/** @param isTied whether the service stays on the machine where Docker has run it with this path */
+function mountMachinePath(mount: Mount, isTied: boolean): void {
   const { out, node, source } = mount;
   addMount(mount);
   if (OF_MACHINE.test(source) || !mayCreate(mount)) return;
   if (isDirectory(mount))
-    out.directories.push({ path: source, owner: ownerOf(out), model: findInHome(mount), position: node.position });
-  else node.warn(`needs ${source} on the machine: copy it there, or write a relative path, which is sent`);
+    out.directories.push({
+      path: source,
+      owner: ownerOf(out),
+      model: isTied ? undefined : findInHome(mount),
+      position: node.position,
+    });
+  else if (!isTied) node.warn(`needs ${source} on the machine: copy it there, or write a relative path, which is sent`);
 }
 
 /** Any user of a volume without `nocopy` fills it from its image. */

@@ -9,6 +9,14 @@ const LISTENERS_MAX = 16;
 const ALIAS = /^[a-z0-9](?:[\w-]{0,46}[a-z0-9])?$/;
 const HOST_NAME = /^(?=.{1,253}$)\w(?:[\w-]{0,61}\w)?(?:\.\w(?:[\w-]{0,61}\w)?)*$/;
 
+/** Returns `PUBLISHED:TARGET` for each port of a range, or for a single one. */
+function listPairs(published: string, target: string): string[] {
+  const [first = 0, last = first] = target.split("-").map(Number);
+  const start = Number.parseInt(published, 10);
+  if (first === last) return [`${published}:${target}`];
+  return Array.from({ length: Math.min(last, 65_535) - first + 1 }, (_, i) => `${start + i}:${first + i}`);
+}
+
 /**
  * Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs
  * its clients' addresses. With `keepsPorts`, as after a takeover from Docker, the proxy gets only those that ask for it.
@@ -31,13 +39,16 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
     // Compose gives each replica one port of a range. Here all share the first.
     const first = target.includes("-") ? published : published.replace(/-.*/, "");
     if (first !== published) node.warn(`has a range for one target: only ${first} is used, for all replicas`);
+    // Docker also opens a port without an address to IPv6 clients. With `mode: host`, the user has asked for their real
+    // addresses, so only a takeover does the same there.
+    const isPlain = mode !== "host" && !target.includes("-");
+    const hasIpv6 = ["", "::"].includes(address) && protocol === "tcp" && (isPlain || keepsPorts);
     return {
       node,
       target,
       published: first,
       host,
-      /** Docker also opens a port without an address to IPv6 clients. With `mode: host`, the user has asked for their real addresses. */
-      hasIpv6: ["", "::"].includes(address) && protocol === "tcp" && mode !== "host" && !target.includes("-"),
+      ipv6Pairs: hasIpv6 ? listPairs(first, target) : [],
       protocol,
       mode,
       isHttp: application === "http",
@@ -53,7 +64,8 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
     ports.length > LISTENERS_MAX ||
     (isSingle && (isPinned || ports.some(({ isLocal }) => isLocal)));
   const isClosed = isConfined(out);
-  for (const { node, target, published, host, hasIpv6, protocol, mode, isLocal } of ports) {
+  const listeners = Math.max(ports.length, ports.flatMap(({ ipv6Pairs }) => ipv6Pairs).length);
+  for (const { node, target, published, host, ipv6Pairs, protocol, mode, isLocal } of ports) {
     if (isClosed) node.warn(`has no effect, as under Docker, because all networks of ${out.name} are internal`);
     else if (Number(published) === 0)
       node.warn(`names no port of the machine, so only other services reach ${target}: write ${target}:${target}`);
@@ -63,8 +75,8 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
       );
     else if (isLocal || staysHere || (keepsPorts && mode !== "ingress")) {
       out.text("PublishPort", node, `${host}${published}:${target}/${protocol}`);
-      if (hasIpv6 && !isJob && ports.length <= LISTENERS_MAX)
-        out.add("X-Fleet", "PublishIPv6", `${published}:${target}`, node);
+      if (ipv6Pairs.length > 0 && !isJob && listeners <= LISTENERS_MAX)
+        for (const pair of ipv6Pairs) out.add("X-Fleet", "PublishIPv6", pair, node);
       else if (host.startsWith("["))
         node.warn("has no effect: only a single TCP port on all addresses opens to IPv6 clients");
     } else {
