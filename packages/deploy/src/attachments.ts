@@ -13,7 +13,7 @@ import {
 } from "@keelson/services/definition";
 import { parseEnvironmentFile, quoteWord } from "@keelson/unit";
 import { packArchive, packFirstContent, type Recipient, type Uploads } from "./large-files.ts";
-import { chooseDirectoryOwner, chooseOwner, isSharedWithGroup, needsOpenMode } from "./owners.ts";
+import { chooseDirectoryOwner, chooseOwner, isRoot, isSharedWithGroup, needsOpenMode } from "./owners.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 /** Reports whether a path is relative to its unit file. */
@@ -49,10 +49,13 @@ export class Attachments {
     this.#recipient = { ...recipient, user: this.#user };
   }
 
-  /** Returns the `UID:GID` for the copy of a directory to which the container writes, and whether all users may write to it. */
-  chooseAccess(path: string): { readonly owner: string; readonly isOpen: boolean } {
+  /** Returns the `UID:GID` for the copy of a directory to which the container writes, and any argument for chmod that it needs. */
+  chooseAccess(path: string): { readonly owner: string; readonly mode?: string } {
     const found = (isAbsolute(path) ? statSync(path) : this.stat(path)) ?? { uid: 0, gid: 0, mode: 0 };
-    return { owner: chooseDirectoryOwner(found, this.#user), isOpen: needsOpenMode(found.mode, this.#user) };
+    const owner = chooseDirectoryOwner(found, this.#user);
+    if (needsOpenMode(found.mode, this.#user)) return { owner, mode: "a+rwX" };
+    if (!isSharedWithGroup(found) || isRoot(this.#user)) return { owner };
+    return { owner: owner.replace(/\d+$/, String(found.gid)), mode: "g+rwX" };
   }
 
   /** Returns the `UID:GID` and the octal mode for the copy of a file. The container's user can read it wherever Docker would allow that. */

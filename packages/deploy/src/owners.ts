@@ -42,4 +42,5 @@ export function isSharedWithGroup({ gid, mode }: Pick<Stats, "gid" | "mode">, ow
   return (mode & 0o022) === 0o020 && (gid !== ownGid || gid === 0);
 }
 
-const isRoot = (user: string | undefined): boolean => user !== undefined && /^(?:|root|0)(?::|$)/.test(user);
+/** Reports whether the user of a container is known to be root. */
+export const isRoot = (user: string | undefined): boolean => user !== undefined && /^(?:|root|0)(?::|$)/.test(user);

@@ -32,8 +32,8 @@ export function provideDirectory(
   attachments: Attachments,
   { destination, seed, model = seed, owner = ROOT, position, isInner }: WritableDirectory,
 ): void {
-  const { owner: chosen, isOpen } =
-    model !== undefined && owner === ROOT ? attachments.chooseAccess(model) : { owner, isOpen: false };
+  const { owner: chosen, mode } =
+    model !== undefined && owner === ROOT ? attachments.chooseAccess(model) : { owner, mode: undefined };
   const sent = seed && attachments.trySending(() => attachments.sendTree(seed));
   const link = seed && sent && attachments.findLink(seed);
   if (link)
@@ -44,7 +44,7 @@ export function provideDirectory(
   if (seed !== undefined && sent === undefined && isInner !== true)
     attachments.sendLater(position, seed, { path, owner: chosen });
   // Earlier releases of rt-create ignore the variable.
-  const prefix = isOpen ? "/usr/bin/env RKT_MODE=a+rwX" : undefined;
+  const prefix = mode && `/usr/bin/env RKT_MODE=${mode}`;
   const create = (...words: (string | undefined)[]) =>
     spec.add("Service", "ExecStartPre", [prefix, script("rt-create"), ...words].filter(Boolean).join(" "));
   if ("path" in destination) return create("directory", quoteWord(literal(destination.path)), chosen, sent);

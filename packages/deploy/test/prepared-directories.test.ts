@@ -34,6 +34,15 @@ it.each([
   expect(warnings.join().includes("does not copy your files")).toBe(source.startsWith("~"));
 });
 
+it.skipIf(process.getuid?.() !== 0)("keeps a directory writable for its group", async () => {
+  await using home = await tempDir("home");
+  await mkdir(home.join("data"));
+  await chown(home.join("data"), 0, 44);
+  await chmod(home.join("data"), "775");
+  expect((await define(home, "./data", "app")).text).toMatch(/RKT_MODE=g\+rwX \S+rt-create directory \S+ 0:44 /);
+  expect((await define(home, "./data", "root")).text).not.toContain("RKT_MODE");
+});
+
 it("warns that the links in a writable directory become copies", async () => {
   await using home = await tempDir("home");
   await mkdir(home.join("data/live"), { recursive: true });
