@@ -151,9 +151,11 @@ export const VolumeRecord = z.object({
       drain: Failure,
     })
     .partial(),
-  /** These two remember what unit files have said, since a job or a stopped service has no unit. */
+  /** These three remember what unit files have said, since a job or a stopped service has no unit. */
   formerUsers: texts.optional(),
   isStateDirectory: flag,
+  /** Set for a path from Docker that the services only read. The server's own programs or its users write it. */
+  isOnlyRead: flag,
   /** Whether it belonged to the cluster from whose backup this one was started, and has not been restored yet. */
   isLost: flag,
   /** Set if a recovery has returned to a time before its first backup, until it is restored. */

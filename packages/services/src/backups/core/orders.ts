@@ -113,6 +113,16 @@ export function orderMove(situation: Situation, name: string, request: Request):
   return volumes[0]?.machineId === request.machineId ? [] : [{ kind: "move", volumes, request }];
 }
 
+/**
+ * Reports whether the restore of a service or a project leaves a volume as it is. The services have not changed it, and
+ * it may be a list of users or a renewed certificate.
+ */
+export const isLeftAlone = (view: ServiceView, { isOnlyRead, isLost, isRemoved, machineId }: VolumeRecord): boolean =>
+  isOnlyRead === true && !isLost && !isRemoved && isOnline(view, machineId);
+
+export const refuseOnlyRead = (name: string): ServiceError =>
+  new ServiceError(`${name} only reads its volumes. To restore one of them, name its path (see: fleetctl volume list)`);
+
 /** In `request`, `from` and `forgetData` are names. With `from`, the volume may be a new one. */
 export function orderRestore(
   situation: Situation,
@@ -127,8 +137,13 @@ export function orderRestore(
     requireWantedTime(situation, [choice], complete);
     return [{ kind: "restore", volumes: [volume], request: complete }];
   }
-  const selected = selectVolumes(situation, name, ({ machineId }) => (request.machineId ?? machineId) !== machineId);
   const { view } = situation;
+  const isMoving = ({ machineId }: VolumeRecord) => (request.machineId ?? machineId) !== machineId;
+  const isNamed = matchVolumes(situation, name).length > 0;
+  const selected = selectVolumes(situation, name, isMoving).filter(
+    (volume) => isNamed || isMoving(volume) || !isLeftAlone(view, volume),
+  );
+  if (selected.length === 0) throw refuseOnlyRead(name);
   const [volumes, named] = [addLogs(view, selected), addLogs(view, findVolumes(situation, name))];
   const intact = volumes.find(
     (one) => !named.some(({ path }) => path === one.path) && !one.isLost && isOnline(view, one.machineId),

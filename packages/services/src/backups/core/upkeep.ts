@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
-import { isWithin, listStatePaths } from "../../data/core/volumes.ts";
+import { isWithin, listStatePaths, listVolumes, overlap } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
@@ -11,7 +11,7 @@ import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
 import { listHolding } from "./queue.ts";
 import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { formatName, isCopyable, listPins, listUsers } from "./usage.ts";
+import { findService, formatName, isCopyable, isManaged, listPins, listUsers } from "./usage.ts";
 
 const BATCH_MAX = 20;
 const ENDED_KEPT = 50;
@@ -121,6 +121,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     formerUsers: formerUsers.length > 0 ? formerUsers : lastUsers,
     isStateDirectory:
       volume.isStateDirectory ?? (users.some((unit) => hasStateDirectory(view, unit, path)) || undefined),
+    isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
@@ -134,6 +135,18 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
         }),
     ...(isAbandoned ? { isRemoved: true, isLost: undefined, incoming: undefined } : {}),
   };
+}
+
+function isOnlyRead(view: ServiceView, volume: VolumeRecord, users: readonly string[]): boolean {
+  if (isManaged(volume.path)) return false;
+  const reads = (unit: string) => {
+    const options = view.fleet.unit(unit)?.options;
+    // A job may have become a writer without ever being seen.
+    if (options === undefined)
+      return volume.isOnlyRead === true && findService(view, unit)?.wanted.runtime.isJob !== true;
+    return listVolumes(options, unit).every(({ path, isWritable }) => !isWritable || !overlap(path, volume.path));
+  };
+  return users.length === 0 ? volume.isOnlyRead === true : users.every(reads);
 }
 
 function hasStateDirectory({ fleet }: ServiceView, unit: string, path: string): boolean {

@@ -11,7 +11,7 @@ import { addLogs, findRestoredSet } from "../../backups/core/log-volumes.ts";
 import { chooseTarget, isGone, isOnline } from "../../backups/core/machines.ts";
 import { toChoice } from "../../backups/core/moments.ts";
 import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
-import { enqueue, orderBackups, type UserOrder } from "../../backups/core/orders.ts";
+import { enqueue, isLeftAlone, orderBackups, refuseOnlyRead, type UserOrder } from "../../backups/core/orders.ts";
 import { choosePoint, chooseTime, findPoint, listSavedProjects, type RestorePoint } from "../../backups/core/points.ts";
 import { requireWantedTime } from "../../backups/core/shortfall.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
@@ -95,7 +95,10 @@ export function draftRestore(situation: Situation, project: string, request: Req
   if (request.from !== undefined) throw new ServiceError(`${project} is a project, but --from works only for a volume`);
   const atMs = chooseTime(view, project, request);
   const point = choosePoint(view, project, { backup: request.backup, atMs });
-  const [choices, services] = [listChoices(view, point), listAllServices(view, project, point.name)];
+  const isRestored = ({ volume }: Choice) => !readVolumes(view, [volume]).some((one) => isLeftAlone(view, one));
+  const choices = listChoices(view, point).filter(isRestored);
+  if (choices.length === 0) throw refuseOnlyRead(project);
+  const services = listAllServices(view, project, point.name);
   requireWantedTime(situation, choices, { atMs });
   const last = view.get("restore", project);
   return {

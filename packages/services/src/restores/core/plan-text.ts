@@ -1,7 +1,7 @@
 // The plan that the restore of a project shows before it changes anything.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Choice, SavedRelease } from "@keelson/service-records/schemas";
+import type { Choice, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { describeChoices, describeSecrets } from "../../backups/core/choice-text.ts";
 import { findProject } from "../../backups/core/code.ts";
 import { findLastBackup } from "../../backups/core/moments.ts";
@@ -72,11 +72,11 @@ function describeGaps(view: ServiceView, point: RestorePoint, choices: readonly 
     (volume) =>
       !volume.isLost && findProject(view, volume) === project && !choices.some((one) => one.volume === volume.id),
   );
+  const explain = ({ isOnlyRead }: VolumeRecord) =>
+    isOnlyRead ? "the services only read it" : "the restore point has no backup of it";
   const later = listPoints(view, project, atMs).findLast(({ reachMs }) => reachMs > point.reachMs);
   return [
-    ...untouched.map(
-      (one) => `the volume ${formatName(one)} stays as it is, because the restore point has no backup of it`,
-    ),
+    ...untouched.map((one) => `the volume ${formatName(one)} stays as it is, because ${explain(one)}`),
     ...point.unmatched.map(
       (one) => `WARNING: the volume ${formatName(one)} has no backup that has run with this release`,
     ),
