@@ -37,8 +37,7 @@ const SITE = `services:
     image: box
     init: true
     restart: unless-stopped
-    command: sh -c 'test ! -e "$$BREAKS" && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
-    environment: [BREAKS]
+    command: sh -c 'test -e /.dockerenv -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     ports: ["8080:80"]
     volumes: [/www/anonymous, "./my files:/www/files", /srv/site:/www/absolute]`;
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
@@ -156,13 +155,15 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       "docker compose up -d; docker compose exec -T web sh -c 'for d in /www/*/; do echo old >$d/page; done'",
       "m2",
     );
-    await expect(inSite(`BREAKS=/bin/sh ${OVER_SSH}`)).rejects.toThrow("site runs on Docker again");
+    await inSite("touch 'my files/breaks'", "m2");
+    await expect(inSite(OVER_SSH)).rejects.toThrow("site runs on Docker again");
     expect(await eventually(READ_SITE, "m2")).toBe("last\n".repeat(3));
     expect(await inSite("fleetctl list-services --no-legend; docker ps --quiet")).toBe("");
   });
 
   it("brings the current data from that server, and takes the newer data back", async () => {
     await inSite("docker compose exec -T web sh -c 'for d in /www/*/; do echo now >$d/page; done'", "m2");
+    await inSite("rm 'my files/breaks'", "m2");
     await inSite(OVER_SSH);
     expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
     expect(await inSite("docker ps --quiet", "m2")).toBe("");

@@ -129,11 +129,16 @@ function addLifecycle(add: Add): void {
   );
   blocks(
     add("destroy [names...]", UNIT_HELP.destroy, async (c, a, f) =>
-      f["toDocker"] === true || f["ssh"] !== undefined || (a.length > 0 && a.every(namesProject))
+      (f["toDocker"] ?? f["ssh"] ?? f["forgetData"]) !== undefined || (a.length > 0 && a.every(namesProject))
         ? await (await import("./commands/deploy.ts")).destroyProject(
             c,
             { paths: a, name: text(f["projectName"]), envFiles: text(f["envFile"])?.split(",") },
-            { ...blocking(f), isToDocker: f["toDocker"] === true, ssh: f["ssh"]?.toString() },
+            {
+              ...blocking(f),
+              isToDocker: f["toDocker"] === true,
+              ssh: f["ssh"]?.toString(),
+              forgetData: text(f["forgetData"])?.split(","),
+            },
           )
         : await destroyNamed(c, a, blocking(f)),
     )
@@ -141,6 +146,11 @@ function addLifecycle(add: Add): void {
       .option("--env-file <path>", "read the Compose file's variables from this file (repeatable)", repeated)
       .option("--profile <name>", "has no effect, because the services of all profiles are destroyed", repeated)
       .option("--to-docker", "give the project's current data back to Docker Compose; needs root")
+      .option(
+        "--forget-data <service>",
+        "with --to-docker: give up its files outside of volumes (repeatable)",
+        repeated,
+      )
       .option(
         "--ssh <address>",
         "with --to-docker: the server on which Docker runs (default: where the project came from)",

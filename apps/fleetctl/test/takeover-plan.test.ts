@@ -5,10 +5,12 @@ import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Computer } from "../src/takeover/computer.ts";
+import type { Process } from "../src/takeover/inspected.ts";
 import type { DockerContainer } from "../src/takeover/inventory.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
 import { planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
+import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
 import { containerOf, mountOf } from "../src/takeover/testing.ts";
@@ -104,10 +106,33 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };
     expect(() => requireContainers({} as Site, openProject(), docker)).toThrow("no container of the service web");
-    await expect(plan({ variables: ["PASSWORD=other"] }, [])).rejects.toThrow(
-      /^[^=]+ another value for PASSWORD [^=]+$/,
-    );
-    await expect(plan({ variables: ["PASSWORD=secret"] }, [])).resolves.toMatchObject({ steps: [] });
+    await write("prod.yaml", "services: {}");
+    const files = ["compose.yaml", "prod.yaml", "deleted.yaml"].map((name) => join(root, name));
+    await expect(plan({ directory: root, files }, [])).rejects.toThrow(/^Docker has started \S+ with prod.yaml, .*$/);
+  });
+
+  it.for<[Process, string[]]>([
+    [{}, []],
+    [{ Env: ["PATH=/bin", "PASSWORD=secret", "HTTP_PROXY=http://proxy.example"] }, []],
+    [{ Env: ["PATH=/bin", "PASSWORD=other"] }, ["the variable PASSWORD"]],
+    [{ Env: ["PATH=/bin", "LOGIN=on"] }, ["the variable PASSWORD", "the variable LOGIN"]],
+    [{ Cmd: ["serve", "--password=secret"], User: "app" }, ["its command", "its user"]],
+  ])("finds in a container with %j the changes %j", ([present, changes]) => {
+    const image = { Env: ["PATH=/bin"], Cmd: ["serve"] };
+    const same = { ...image, Env: ["PATH=/bin", "PASSWORD=secret"] };
+    const services = [...openProject().services.values()];
+    expect(services.flatMap((service) => listChanges(service, { ...same, ...present }, image))).toEqual(changes);
+  });
+
+  it("refuses a container that would go on reading a copied volume", async () => {
+    const volume = mountOf("shop_db", "/db", { source: `${root}/docker/db` });
+    const all = mountOf(`${root}/docker`, "/source", { isWritable: false });
+    const ours = [dataAt("/db", "keelson/db"), { target: "/source", kind: "machine", path: all.name } as const];
+    await expect(plan({ mounts: [volume, all] }, ours)).rejects.toThrow("shop-web-1 reads data that is copied");
+    const others = [containerOf("backup", { mounts: [all] })];
+    const docker = { containers: [containerOf("web", { mounts: [volume] })], others, volumes: new Map() };
+    await expect(plan({}, ours, { docker })).rejects.toThrow("--forget-data shop-backup-1");
+    await expect(plan({}, ours, { docker, forgetData: ["shop-backup-1"] })).resolves.toMatchObject({ steps: [] });
   });
 
   it("refuses a directory that was moved away under a running container", async () => {

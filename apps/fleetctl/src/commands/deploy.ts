@@ -269,15 +269,20 @@ const namesOf = (project: Project): string[] =>
 export async function destroyProject(
   context: Context,
   options: ProjectOptions,
-  following: Following & { readonly isToDocker: boolean; readonly ssh: string | undefined },
+  following: Following & {
+    readonly isToDocker: boolean;
+    readonly ssh: string | undefined;
+    readonly forgetData?: readonly string[];
+  },
 ): Promise<number> {
-  if (!following.isToDocker && following.ssh !== undefined) throw new CommandError("--ssh needs --to-docker");
+  if (!following.isToDocker && (following.ssh ?? following.forgetData) !== undefined)
+    throw new CommandError("--ssh and --forget-data need --to-docker");
   if (following.isToDocker && (options.paths.length === 0 || !options.paths.every(isProjectPath)))
     throw new CommandError(
       "--to-docker needs the project's Compose file or directory, as in: fleetctl destroy --to-docker .",
     );
   const project = openProject(context, { ...options, profiles: ["*"] });
-  if (following.isToDocker) return await returnToDocker(context, project, following.ssh);
+  if (following.isToDocker) return await returnToDocker(context, project, following.ssh, following.forgetData);
   const found = (await context.services.services()).filter(
     (one) => one.project === project.name && namesOf(project).includes(one.name),
   );

@@ -30,7 +30,10 @@ export async function checkDirectories(
       ...own.flatMap(({ name, options }) => listVolumes(options, name).filter(({ isWritable }) => isWritable)),
       ...((before?.job && before.volumes) ?? []),
     ];
-    const gained = listMachinePaths(definition).filter((path) => !inUse.some((volume) => volume.path === path));
+    const written = listVolumes(definition.options, `${definition.name}@1.service`).filter((one) => one.isWritable);
+    const gained = listMachinePaths(definition)
+      .filter((path) => written.some((volume) => volume.path === path))
+      .filter((path) => !inUse.some((volume) => volume.path === path));
     return { definition, before, gained, wanted: before === undefined ? listMachinePaths(definition) : gained };
   });
   const found = await inspectPaths(context, [...new Set(services.flatMap(({ wanted }) => wanted))]);

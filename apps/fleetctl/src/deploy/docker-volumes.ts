@@ -30,6 +30,9 @@ export async function checkDockerVolumes(
     [
       `Docker has data of this project, but the services would start without it: ${found.join(", ")}`,
       "To bring it along, run fleetctl deploy --from-docker as root on that machine.",
+      ...(existing.some((one) => one.project === project?.name)
+        ? ["Since the project already has services here, use fleetctl volume import instead."]
+        : []),
       "To start without it, add --start-empty.",
     ].join("\n"),
   );

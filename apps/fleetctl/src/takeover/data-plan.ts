@@ -8,7 +8,15 @@ import { THIS_MACHINE } from "./computer.ts";
 import { placeCopy } from "./disks.ts";
 import type { Findings } from "./findings.ts";
 import { isInDataRoot } from "./inventory.ts";
-import { listSuccessions, listWriters, matchData, nameMount, type OtherMount, type Pair } from "./matching.ts";
+import {
+  listReaders,
+  listSuccessions,
+  listWriters,
+  matchData,
+  nameMount,
+  type OtherMount,
+  type Pair,
+} from "./matching.ts";
 import { hasFiles, hasSameFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups } from "./record.ts";
 import type { Situation } from "./situation.ts";
@@ -25,7 +33,7 @@ export interface DataPlan {
 const UPDATE = "Run docker compose up -d first, so that the containers match the file";
 
 export async function planData(situation: Situation, findings: Findings): Promise<DataPlan> {
-  const { site, docker, replicas } = situation;
+  const { site, docker, replicas, forgetData } = situation;
   const { pairs, others, conflicts } = matchData(replicas, docker.containers, docker.volumes);
   const copies: Copy[] = [];
   const inPlace: Pair[] = [];
@@ -40,6 +48,8 @@ export async function planData(situation: Situation, findings: Findings): Promis
     else if (site.address === undefined && from.path === to.path) inPlace.push(pair);
     else if (from.kind === "other") findings.refuse(`${name} is neither a directory nor a file. Remove its mount`);
     else if (from.kind === "missing") findings.plan(`create ${ofKeelson}, since ${name} does not exist yet`);
+    else if (hasFiles(to) && forgetData.includes(name))
+      findings.plan(`use the cluster's ${ofKeelson} in place of ${name}`);
     else copies.push(planCopy(situation, pair, from, to, findings));
   }
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
@@ -51,6 +61,14 @@ export async function planData(situation: Situation, findings: Findings): Promis
     );
   for (const { name } of listWriters(docker.others, pairs))
     findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
+  const copied = pairs.filter((pair) => !inPlace.includes(pair)).map(({ ofDocker }) => ofDocker);
+  // A service may also read Docker's volumes by their paths, as many backup programs do.
+  const own = others.filter(({ counterpart }) => counterpart?.kind === "machine");
+  const readers = [...docker.others, ...own.map(({ container, mount }) => ({ ...container, mounts: [mount] }))];
+  for (const { name } of listReaders(readers, copied).filter((reader) => !forgetData.includes(reader.name)))
+    findings.refuse(
+      `${name} reads data that is copied, and would keep seeing Docker's old copy. Stop it, or remove that mount. If it does not need the current data, add --forget-data ${quoteShellWord(name)}`,
+    );
   checkNewMounts(situation, findings);
   return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
 }
@@ -80,7 +98,10 @@ function planCopy(situation: Situation, pair: Pair, from: Probe, to: Probe, find
   const users = situation.volumes
     .filter(({ path }) => isWithin(path, ofKeelson) || isWithin(ofKeelson, path))
     .flatMap(({ usedBy }) => usedBy);
-  if (users.length > 0) findings.refuse(`${name} would replace ${ofKeelson}, which ${users.join(" and ")} uses`);
+  if (users.length > 0)
+    findings.refuse(
+      `${name} would replace ${ofKeelson}, which ${users.join(" and ")} uses. To share that, and leave Docker's data behind, add --forget-data ${quoteShellWord(name)}`,
+    );
   else if (to.isMountPoint)
     findings.refuse(`${name} cannot replace ${ofKeelson}, which is a mount point. Use a directory inside it`);
   else if (hasFiles(to) && !situation.earlier.includes(ofKeelson))

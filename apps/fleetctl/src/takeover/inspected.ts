@@ -4,12 +4,20 @@ type Texts = Readonly<Record<string, string>> | null;
 /** By the container's port, such as `80/tcp`. */
 type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: string }[] | null>> | null;
 
+/** What an image or a container says about its process. It may contain passwords. */
+export interface Process {
+  readonly Env?: readonly string[] | null;
+  readonly Entrypoint?: readonly string[] | null;
+  readonly Cmd?: readonly string[] | null;
+  readonly User?: string;
+}
+
 export interface InspectedContainer {
   readonly Id: string;
   readonly Name: string;
   readonly Created: string;
   readonly Image: string;
-  readonly Config: { readonly Image: string; readonly Labels: Texts; readonly Env?: readonly string[] | null };
+  readonly Config: Process & { readonly Image: string; readonly Labels: Texts };
   readonly State: { readonly Running: boolean; readonly Pid: number; readonly StartedAt: string };
   readonly HostConfig: {
     readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };

@@ -1,6 +1,6 @@
 // Asks Docker what it has.
 import { type Computer, DOCKER } from "./computer.ts";
-import type { InspectedContainer, InspectedNetwork, InspectedVolume } from "./inspected.ts";
+import type { InspectedContainer, InspectedNetwork, InspectedVolume, Process } from "./inspected.ts";
 
 export interface DockerMount {
   /** The name of the volume, or else the path on Docker's computer. */
@@ -48,8 +48,7 @@ export interface DockerContainer {
   readonly dependsOn: readonly string[];
   readonly imageName: string;
   readonly imageId: string;
-  /** As `NAME=VALUE`. They may contain passwords. */
-  readonly variables: readonly string[];
+  readonly process: Process;
   /** The value of `docker update --restart`. */
   readonly restart: string;
   readonly isRunning: boolean;
@@ -158,7 +157,7 @@ function describeContainer(
     dependsOn: label("depends_on")?.match(/(?<=^|,)[^:,]+/g) ?? [],
     imageName: found.Config.Image,
     imageId: found.Image,
-    variables: found.Config.Env ?? [],
+    process: found.Config,
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
     pid: found.State.Pid || undefined,

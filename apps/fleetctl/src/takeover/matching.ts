@@ -111,6 +111,13 @@ export function listWriters(containers: readonly DockerContainer[], pairs: reado
   return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(touches));
 }
 
+/** Returns the running containers that would go on reading Docker's side of some copies. See {@link listWriters}. */
+export function listReaders(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
+  const touches = ({ source }: DockerMount) =>
+    source !== undefined && source !== "/" && sources.some((one) => isWithin(source, one) || isWithin(one, source));
+  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(touches));
+}
+
 /** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */
 export function listNeighbours(own: readonly DockerContainer[], others: readonly DockerContainer[]) {
   return own.flatMap((container) =>

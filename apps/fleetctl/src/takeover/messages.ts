@@ -19,7 +19,7 @@ async function describeBackups({ project }: Site): Promise<string> {
 export async function describeSuccess(site: Site, services: readonly Definition[]): Promise<string> {
   const publishing = services.filter(({ options }) => publishedPorts(options).length > 0).map(({ name }) => name);
   const pause = `As under Docker, an update of ${publishing.join(" or ")} interrupts its ports. To avoid that for a service that mounts nothing, give its ports to the cluster's proxy with mode: ingress.\n`;
-  const done = `${site.project} now runs on Keelson. Docker keeps its stopped containers and its old volumes.\n`;
+  const done = `${site.project} now runs on Keelson. Docker keeps its stopped containers and its old volumes, which no job should read any more.\n`;
   return (publishing.length > 0 ? pause : "") + (await describeBackups(site)) + done;
 }
 

@@ -1,12 +1,12 @@
 // Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
 import { nameOf, type Project } from "@keelson/compose";
-import { quoteShellWord } from "@keelson/types";
 import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
-import { listLooseFiles } from "./loose-files.ts";
+import { explainLooseFiles, listLooseFiles } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
+import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
 
@@ -15,13 +15,11 @@ export interface Plan extends DataPlan {
   readonly steps: readonly string[];
 }
 
-const FILES_SHOWN = 5;
-
 /** @throws CommandError with all problems */
 export async function planTakeover(situation: Situation): Promise<Plan> {
   const findings = new Findings();
   checkContainers(situation, findings);
-  checkVariables(situation, findings);
+  await checkSettings(situation, findings);
   const data = await planData(situation, findings);
   await checkLooseFiles(situation, findings);
   await checkAccess(situation, findings);
@@ -64,22 +62,6 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
   }
 }
 
-/** A variable that was set only in another shell may hold a password, or the name of the database. */
-function checkVariables({ project, docker, replicas }: Situation, findings: Findings): void {
-  for (const { container } of listSuccessions(replicas, docker.containers)) {
-    if (container.variables.length === 0) continue;
-    const wanted = project.services.get(container.service)?.peek("environment")?.fields ?? [];
-    const changed = [...wanted].filter(([name, node]) => {
-      const present = container.variables.find((one) => one.startsWith(`${name}=`))?.slice(name.length + 1);
-      return Boolean(present) && present !== (node.value === null ? undefined : node.text);
-    });
-    if (changed.length > 0)
-      findings.refuse(
-        `${container.name} has another value for ${changed.map(([name]) => name).join(", ")} than this deploy. Set the variables, or name the --env-file, as you did for Docker. If you want the new value, run docker compose up -d first`,
-      );
-  }
-}
-
 async function checkLooseFiles({ site, docker, replicas, forgetData }: Situation, findings: Findings): Promise<void> {
   for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
     const { name } = container;
@@ -87,13 +69,8 @@ async function checkLooseFiles({ site, docker, replicas, forgetData }: Situation
     const sent = replica.mounts.filter(({ kind }) => kind === "sent").map(({ target }) => target);
     const files = (await listLooseFiles(site.docker, container)).filter((path) => !sent.includes(path));
     if (files.length === 0) continue;
-    const more = files.length > FILES_SHOWN ? ` and ${files.length - FILES_SHOWN} more (see: docker diff ${name})` : "";
-    const list = files.slice(0, FILES_SHOWN).join(", ") + more;
     if (forgetData.includes(name))
       findings.plan(`leave the files behind that ${name} has written outside of its volumes`);
-    else
-      findings.refuse(
-        `${name} has written files outside of its volumes, which would stay behind: ${list}. If they are data, copy them into a volume with docker cp. Then, or if the container creates them again, add --forget-data ${quoteShellWord(name)}`,
-      );
+    else findings.refuse(explainLooseFiles(name, files, "docker cp"));
   }
 }

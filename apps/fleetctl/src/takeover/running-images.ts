@@ -63,7 +63,7 @@ const formatRemedy = (name: string): string =>
   `Build or pull ${name} again, run docker compose up -d --force-recreate, and repeat the command. To start on a new image instead, add --build, or name it in --image`;
 
 /** Returns undefined if Docker has no such image. @throws CommandError */
-async function inspectImage(docker: Computer, image: string): Promise<InspectedImage | undefined> {
+export async function inspectImage(docker: Computer, image: string): Promise<InspectedImage | undefined> {
   try {
     return JSON.parse(await docker.run(`${DOCKER} image inspect --format '{{json .}}' -- "$1"`, [image]));
   } catch (error) {

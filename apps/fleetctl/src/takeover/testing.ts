@@ -23,7 +23,7 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   dependsOn: [],
   imageName: service,
   imageId: `sha256:${service}`,
-  variables: [],
+  process: {},
   restart: "no",
   isRunning: true,
   pid: undefined,

@@ -1,18 +1,17 @@
 // `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in place.
 import { posix } from "node:path";
-import { nameOf, type Project } from "@keelson/compose";
-import type { ServiceEntity } from "@keelson/services/client";
-import { serviceName } from "@keelson/services/definition";
-import { unnamedVolumeTarget } from "@keelson/unit";
+import type { Project } from "@keelson/compose";
+import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { CommandError, type Context } from "../io.ts";
 import { THIS_MACHINE } from "./computer.ts";
+import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
+import { explainLooseFiles, listLayerFiles } from "./loose-files.ts";
 import { listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { readRecord } from "./record.ts";
-import { listMounts, type Replica } from "./replicas.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -24,10 +23,16 @@ interface Situation {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
+  readonly forgetData: readonly string[];
 }
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
-export async function returnToDocker(context: Context, project: Project, address?: string): Promise<number> {
+export async function returnToDocker(
+  context: Context,
+  project: Project,
+  address?: string,
+  forgetData: readonly string[] = [],
+): Promise<number> {
   await using parts = new AsyncDisposableStack();
   const local = await lockMachine(parts, context, project.name, "--to-docker");
   const before = await readRecord(project.name);
@@ -49,7 +54,7 @@ export async function returnToDocker(context: Context, project: Project, address
       phase: "returning",
       address: site.address,
       containers,
-      copies: await planReturn({ context, site, project, docker, services, earlier }),
+      copies: await planReturn({ context, site, project, docker, services, earlier, forgetData }),
       paths: before?.paths ?? [],
       services: services.map(({ name }) => name),
       origin: before?.origin,
@@ -61,34 +66,21 @@ export async function returnToDocker(context: Context, project: Project, address
   return 0;
 }
 
-async function listDeployedReplicas({ context, project, services }: Situation): Promise<Replica[]> {
-  const units = await context.client.units();
-  return [...project.services.keys()].map(nameOf).flatMap((key): Replica[] => {
-    const service = services.find(({ name }) => name === serviceName(project.name, key));
-    const volumes = service?.volumes ?? [];
-    const own = units.filter(({ name }) => service?.replicas.some(({ unit, index }) => unit === name && index > 0));
-    // A job has no unit between its runs, but its named volumes are found by their names.
-    if (own.length === 0)
-      return [{ service: key, index: 1, mounts: volumes.map(({ path }) => ({ target: "", kind: "data", path })) }];
-    return own.map(({ name, options }, i) => {
-      const kept = volumes.filter(({ path }) => path.includes(`/${name.replace(/\.service$/, "")}/`));
-      const unnamed = kept.map(({ path }) => unnamedVolumeTarget(path)).filter((target) => target !== undefined);
-      return { service: key, index: i + 1, mounts: listMounts(options, name, unnamed) };
-    });
-  });
-}
-
 /** @throws CommandError with all problems */
 async function planReturn(situation: Situation): Promise<Copy[]> {
-  const { site, docker, earlier } = situation;
+  const { context, site, project, docker, services, earlier } = situation;
   const findings = new Findings();
-  const { pairs } = matchData(await listDeployedReplicas(situation), docker.containers, docker.volumes);
+  const { volumes } = await context.services.call("listVolumes", {});
+  const stored = volumes.filter(({ state }) => state !== "removed");
+  const replicas = listDeployedReplicas(project, services, await context.client.units(), docker.containers, stored);
+  const { pairs } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
   if (running !== undefined)
     findings.refuse(`Docker is running ${running.name}, whose data would be replaced. Stop the project there first`);
   for (const { name } of listWriters(docker.others, pairs))
     findings.refuse(`${name} can write to the same data. Stop that container first`);
-  await checkVolumes(situation, pairs, findings);
+  checkVolumes(situation, stored, pairs, findings);
+  await checkLayers(situation, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
     const copy = await planCopy(site, pair, findings);
@@ -102,20 +94,38 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
 }
 
 /** Each volume of the services must be here, and must have a place under Docker. */
-async function checkVolumes(situation: Situation, pairs: readonly Pair[], findings: Findings): Promise<void> {
-  const { context, site, docker, services, earlier } = situation;
+function checkVolumes(
+  situation: Situation,
+  stored: readonly VolumeEntity[],
+  pairs: readonly Pair[],
+  findings: Findings,
+): void {
+  const { site, docker, services, earlier } = situation;
   const mounted = docker.containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
   const places = [...pairs.map(({ ofKeelson }) => ofKeelson), ...earlier.map(({ from, link }) => link ?? from)];
   const hasPlace = (path: string) => places.some((place) => isWithin(path, place));
-  for (const { name, path, machine } of services.flatMap((service) => service.volumes ?? []))
+  const shared = stored.filter(({ path }) => hasPlace(path));
+  const isHere = (path: string) => shared.some((one) => one.path === path && one.machine === site.machine.name);
+  const own = [...services.flatMap((service) => service.volumes ?? []), ...shared.filter(({ path }) => !isHere(path))];
+  for (const { name, path, machine } of own)
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
     else if (!hasPlace(path) && !(site.address === undefined && mounted.includes(path)))
-      findings.refuse(`Docker has no place for ${name}. Run docker compose create with the current file first`);
-  const shared = (await context.services.call("listVolumes", {})).volumes.filter(({ path }) => hasPlace(path));
+      findings.refuse(
+        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
+      );
   for (const unit of shared.flatMap(({ usedBy }) => usedBy))
     if (!services.some(({ name }) => unit.startsWith(`${name}@`)))
       findings.refuse(`${unit} belongs to another project, but uses the same data. Destroy its service first`);
+}
+
+/** Destroying a service deletes what its containers have written outside of their volumes. */
+async function checkLayers({ services, forgetData }: Situation, findings: Findings): Promise<void> {
+  for (const { name, replicas } of services.filter((service) => !forgetData.includes(service.name)))
+    for (const { unit } of replicas) {
+      const files = await listLayerFiles(unit);
+      if (files.length > 0) findings.refuse(explainLooseFiles(name, files, "fleetctl cp"));
+    }
 }
 
 async function planCopy(

@@ -1,0 +1,53 @@
+// Finds our side of each of Docker's containers, for the way back. These functions are pure.
+import { locateCopy, nameAnonymousVolume, nameOf, nameSource, type Project } from "@keelson/compose";
+import type { ServiceEntity } from "@keelson/services/client";
+import { serviceName } from "@keelson/services/definition";
+import { type UnitOption, unnamedVolumePath } from "@keelson/unit";
+import { VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import type { DockerContainer } from "./inventory.ts";
+import { listMounts, type Replica, type ReplicaMount } from "./replicas.ts";
+
+type Named = Pick<Project, "name" | "directory">;
+
+/** Returns the volumes of the cluster that stand for a container's mounts, by the paths that a deploy gives them. */
+function findMounts(project: Named, container: DockerContainer, index: number, stored: readonly string[]) {
+  const key = nameOf(container.service);
+  const mounts: ReplicaMount[] = [];
+  for (const { name, source, target, isVolume } of container.mounts) {
+    const candidates = [
+      isVolume ? `${VOLUME_DIRECTORY}/${name}` : undefined,
+      `${VOLUME_DIRECTORY}/${nameAnonymousVolume(project.name, key, target)}.${index}`,
+      unnamedVolumePath(`${serviceName(project.name, key)}@${index}.service`, target),
+      source && locateCopy(project.name, nameSource(container.directory ?? project.directory, source)),
+      source,
+    ];
+    const path = candidates.find((one) => one !== undefined && stored.includes(one));
+    if (path !== undefined) mounts.push({ target, kind: "data", path });
+  }
+  return mounts;
+}
+
+/**
+ * Returns a replica for each of Docker's containers. A unit says where its data is. A service that is stopped or
+ * destroyed, or a job between its runs, has none, but its volumes are still in the cluster.
+ */
+export function listDeployedReplicas(
+  project: Named,
+  services: readonly Pick<ServiceEntity, "name" | "volumes">[],
+  units: readonly { readonly name: string; readonly options: readonly UnitOption[] }[],
+  containers: readonly DockerContainer[],
+  volumes: readonly { readonly path: string }[],
+): Replica[] {
+  const stored = [...volumes, ...services.flatMap((service) => service.volumes ?? [])].map(({ path }) => path);
+  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
+  const replicas: Replica[] = [];
+  for (const [service, own] of Map.groupBy(regular, (container) => nameOf(container.service)))
+    for (const [i, container] of own.entries()) {
+      const index = i + 1;
+      const unit = units.find(({ name }) => name === `${serviceName(project.name, service)}@${index}.service`);
+      const declared = unit === undefined ? [] : listMounts(unit.options, unit.name, []);
+      const known = declared.filter(({ kind }) => kind !== "temporary");
+      replicas.push({ service, index, mounts: [...known, ...findMounts(project, container, index, stored)] });
+    }
+  return replicas;
+}

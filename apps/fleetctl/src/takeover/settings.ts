@@ -1,0 +1,68 @@
+// Checks that the file describes what Docker runs. A forgotten file or variable may hold a password.
+import { existsSync } from "node:fs";
+import { posix } from "node:path";
+import type { Project } from "@keelson/compose";
+import type { Findings } from "./findings.ts";
+import type { Process } from "./inspected.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { listSuccessions } from "./matching.ts";
+import { inspectImage } from "./running-images.ts";
+import type { Situation } from "./situation.ts";
+
+/** Docker's client gives these to each container if its own settings have a proxy. */
+const OF_CLIENT = /^(?:https?|ftp|no|all)_proxy$/i;
+
+export async function checkSettings({ site, project, docker, replicas }: Situation, findings: Findings): Promise<void> {
+  for (const { container } of listSuccessions(replicas, docker.containers)) {
+    const { name, process, imageId } = container;
+    for (const file of listUnreadFiles(project, container, site.address !== undefined))
+      findings.refuse(`Docker has started ${name} with ${file}, which this deploy does not read. Name that file, too`);
+    if (process.Env === undefined) continue;
+    const image = (await inspectImage(site.docker, imageId))?.Config;
+    const service = project.services.get(container.service);
+    const changed = service === undefined || image === undefined ? [] : listChanges(service, process, image ?? {});
+    if (changed.length > 0)
+      findings.refuse(
+        `${name} differs from this deploy in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, run docker compose up -d first`,
+      );
+  }
+}
+
+/** On the same server, a file that no longer exists was renamed or merged into another. */
+function listUnreadFiles(project: Project, { directory, files }: DockerContainer, isElsewhere: boolean): string[] {
+  if (directory === undefined) return [];
+  const read = project.paths.map((path) => posix.relative(project.directory, path));
+  const names = files.map((file) => posix.resolve(directory, file)).filter((file) => isElsewhere || existsSync(file));
+  return names.map((file) => posix.relative(directory, file)).filter((name) => !read.includes(name));
+}
+
+function readVariables({ Env }: Process): Map<string, string> {
+  const assignments = (Env ?? []).filter((text) => text.includes("="));
+  return new Map(assignments.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)]));
+}
+
+type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
+
+/** Returns the names of the settings in which a container differs from what its image and its service give. */
+export function listChanges(service: Service, present: Process, image: Process): string[] {
+  const wanted = readVariables(image);
+  const given = service.peek("environment")?.fields ?? new Map<string, Service>();
+  for (const [name, node] of given)
+    if (node.value === null) wanted.delete(name);
+    else wanted.set(name, node.text);
+  const found = readVariables(present);
+  const changed = [...new Set([...wanted.keys(), ...found.keys()])]
+    .filter((name) => wanted.get(name) !== found.get(name) && (given.has(name) || !OF_CLIENT.test(name)))
+    .map((name) => `the variable ${name}`);
+
+  const readWords = (key: string) => service.peek(key)?.items.map(({ text }) => text);
+  const entrypoint = readWords("entrypoint");
+  const command = readWords("command");
+  const usual = entrypoint?.some((word) => word !== "") ? [] : image.Cmd;
+  const join = (...lists: (readonly string[] | null | undefined)[]) =>
+    JSON.stringify(lists.flat().filter((word) => Boolean(word)));
+  if (join(entrypoint ?? image.Entrypoint, command?.length ? command : usual) !== join(present.Entrypoint, present.Cmd))
+    changed.push("its command");
+  if ((service.peek("user")?.text || image.User || "") !== (present.User ?? "")) changed.push("its user");
+  return changed;
+}
