@@ -108,7 +108,8 @@ function planCopy(situation: Situation, pair: Pair, from: Probe, to: Probe, find
     findings.refuse(
       `${name} would replace ${ofKeelson}, which already has files. Move them away, or delete them with fleetctl volume rm`,
     );
-  const copy = { name, from: from.path, to: to.path, isFile: from.kind === "file" };
+  const link = to.path === ofKeelson ? undefined : ofKeelson;
+  const copy = { name, from: from.path, to: to.path, isFile: from.kind === "file", link };
   // Only a named volume can be a link. If its place exists, the user has chosen that.
   const isNew = to.kind === "missing" && isBelow(to.path, VOLUME_DIRECTORY) && !unnamedVolumeTarget(to.path);
   if (situation.site.address !== undefined || !isNew || !isInDataRoot(pair.ofDocker)) return copy;

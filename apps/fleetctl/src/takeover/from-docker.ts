@@ -235,7 +235,7 @@ export class Takeover {
     let exitCode: number;
     try {
       for (const path of await transfer.install()) io.err(`The files of an earlier takeover were moved to ${path}`);
-      await transfer.link();
+      await transfer.present();
       // Docker creates a missing directory when it first starts a container.
       if (!mayHaveRun) await THIS_MACHINE.run('for path; do [ -e "$path" ] || mkdir -p "$path"; done', record.paths);
       await context.services.call("setOrigin", { origin: readStoredOrigin(site, record) }, site.project);

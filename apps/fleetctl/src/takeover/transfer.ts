@@ -38,7 +38,10 @@ rsync -aAXH --numeric-ids --modify-window=-1 --update --delete --backup --backup
 sync --file-system "$to"; rm -rf --one-file-system "$incoming"
 if [ -e "$aside" ]; then echo "$aside"; fi`;
 
-const LINK = `[ -h "$2" ] || { mkdir -p "\${2%/*}"; ln -sT "$1" "$2"; sync "\${2%/*}"; }`;
+/** Links to $1 if that is not at $2. A container would give an empty volume the owner and the files of its image again. */
+const PRESENT = `[ -e "$2" ] || [ -h "$2" ] || { mkdir -p "\${2%/*}"; ln -sT "$1" "$2"; }
+case $2 in /var/lib/rkt/volumes/*) [ ! -d "$2" ] || RKT_IS_FILLED=1 /usr/lib/rkt/rt-create volume "$2" ;; esac
+sync --file-system "\${2%/*}/"`;
 
 const formatNow = (): string => new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
 
@@ -107,9 +110,9 @@ export class Transfer {
     return kept.filter((path) => path !== "");
   }
 
-  /** Creates the links to the copies that are on other disks. It can be repeated. */
-  async link(): Promise<void> {
-    for (const { to, link } of this.copies) if (link !== undefined) await this.#target.run(LINK, [to, link]);
+  /** Makes the installed copies known to this machine's containers. It can be repeated. */
+  async present(): Promise<void> {
+    for (const { to, link = to } of this.copies) await this.#target.run(PRESENT, [to, link]);
   }
 
   /** Deletes the copies that have not been installed. */
