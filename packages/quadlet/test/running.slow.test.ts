@@ -214,6 +214,12 @@ HealthStartupCmd=sh show >startup\nHealthStartupInterval=100ms\nHealthCmd=sh sho
     expect(await machine.shell("rkt network reload")).toMatchObject({ exitCode: 0, stderr: "" });
     expect(await page()).toBe("site");
     expect(await machine.sh(rules)).toMatch(/FORWARD -s .*! -d 172.16.28.0\/24 .*MASQUERADE/s);
+    // A saved firewall has the old address of this container, and a container of a project that has ended.
+    await machine.sh(`iptables-save -t nat | sed 's/--to-destination [0-9.]*/--to-destination 172.16.28.250/' | iptables-restore
+      iptables -t nat -N CNI-DN-old; iptables -t nat -A CNI-DN-old -p tcp -j DNAT --to-destination 172.16.28.251
+      iptables -t nat -I CNI-HOSTPORT-DNAT -p tcp -m comment --comment 'dnat name: "fleet.shop" id: "old"' -j CNI-DN-old
+      rkt network reload`);
+    expect(await page()).toBe("site");
     expect(await machine.sh(`systemctl stop site; iptables -P FORWARD ACCEPT; ${rules}; ls /run/rkt/net`)).toBe("");
   });
 
