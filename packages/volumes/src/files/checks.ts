@@ -1,9 +1,10 @@
-import { readdir, readlink } from "node:fs/promises";
-import { basename } from "node:path";
+import { readdir, readlink, realpath } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { ignoreMissing, listOptional } from "@keelson/host/optional";
 import { parseMountTable, readKernelFile, readMountTable } from "@keelson/host/proc";
 import type { VolumeRef } from "../core/index.ts";
 import { isMountedIn } from "../core/mounts.ts";
-import { isWithin } from "../core/paths.ts";
+import { isWithin, VOLUME_DIRECTORY } from "../core/paths.ts";
 import { readCgroup, UNIT_PREFIX } from "../worker/units.ts";
 import { resolvePath } from "./resolve.ts";
 
@@ -16,6 +17,16 @@ export function requireRenamable(volume: VolumeRef): void {
     `${found.mount} is a mount point, so the volume ${volume.path} cannot be moved, replaced or deleted. ` +
       "Use a directory inside that file system as the volume, or unmount it",
   );
+}
+
+/** @throws Error if another named volume is a link to the same directory, as after `cp -a` of a volume that is a link */
+export async function requireNoTwin(volume: VolumeRef, directory = VOLUME_DIRECTORY): Promise<void> {
+  const path = resolvePath(volume.path);
+  for (const name of await listOptional(directory)) {
+    const other = join(directory, name);
+    if (other === volume.path || (await realpath(other).catch(ignoreMissing)) !== path) continue;
+    throw new Error(`${volume.path} and ${other} are the same directory. Remove the link that you do not need instead`);
+  }
 }
 
 /** @throws Error if a container of any runtime has mounted one of the volumes */

@@ -5,7 +5,7 @@ import { ignoreMissing, listOptional } from "@keelson/host/optional";
 import type { TaskResult, VolumeRef } from "../core/index.ts";
 import { isWithin, keepOutermost } from "../core/paths.ts";
 import type { TaskHandlers, Work } from "../worker/work.ts";
-import { requireRenamable, requireUnused } from "./checks.ts";
+import { requireNoTwin, requireRenamable, requireUnused } from "./checks.ts";
 import { forgetVolume, installVolumes, isPresent, setAside } from "./install.ts";
 import { checkStore, findCopy } from "./layout.ts";
 import { cloneOldCopy, findLastChangeMs } from "./old-copies.ts";
@@ -74,6 +74,7 @@ export const FILE_TASKS: TaskHandlers<
     };
     if (isWhole) {
       for (const volume of volumes) requireRenamable(volume);
+      for (const volume of volumes) await requireNoTwin(volume);
       await requireUnused(volumes);
     }
     for (const volume of volumes) {
