@@ -135,6 +135,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, ours, { docker, forgetData: ["shop-backup-1"] })).resolves.toMatchObject({ steps: [] });
   });
 
+  it("refuses to use one of Docker's volumes in place", async () => {
+    await write("volumes/shop_db/_data/rows", "data");
+    const path = `${root}/volumes/shop_db/_data`;
+    const containers = [containerOf("web", { mounts: [mountOf(path, "/upload")] })];
+    const docker = { containers, others: [], volumes: new Map([["shop_db", path]]) };
+    const ours = [dataAt("/upload", "volumes/shop_db/_data")];
+    await expect(plan({}, ours, { docker })).rejects.toThrow("Mount the volume by its name");
+  });
+
   it("refuses a directory that was moved away under a running container", async () => {
     const mounts = [mountOf(`${root}/gone`, "/a")];
     await expect(plan({ mounts }, [dataAt("/a", "gone")])).rejects.toThrow("was moved or deleted");

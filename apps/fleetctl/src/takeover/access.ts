@@ -1,6 +1,10 @@
 // Checks that a takeover changes nobody's access: the same ports on the same addresses, under the same firewall rules.
+
+import { nameOf } from "@keelson/compose";
 import { judgeAdmission } from "@keelson/machine-guard/core";
+import { serviceName } from "@keelson/services/definition";
 import { parseJsonObject } from "@keelson/types";
+import { publishedPorts, type UnitOption } from "@keelson/unit";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import {
@@ -14,6 +18,7 @@ import {
 import type { DockerContainer } from "./inventory.ts";
 import { listNeighbours, listSuccessions } from "./matching.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
+import type { Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
 
 const INGRESS_PORTS = [80, 443];
@@ -30,6 +35,9 @@ async function readFirewall(computer: Computer) {
   return { ip, ip6, nft, json, hasIpv6, rules: readIptablesRules(ip) };
 }
 type Firewall = Awaited<ReturnType<typeof readFirewall>>;
+
+const judgeIncoming = ({ json, ip, ip6 }: Firewall, port: number) =>
+  judgeAdmission({ nft: parseJsonObject(json), ip, ip6 }, [port]);
 
 const isPublic = ({ ports }: DockerContainer): boolean => ports.some(({ address }) => !isLoopback(address));
 
@@ -88,7 +96,7 @@ function checkIngress({ name, ports }: DockerContainer, theirs: Firewall, ours: 
       findings.plan(`close port ${port}/${protocol} of ${name}`);
       continue;
     }
-    const admitted = judgeAdmission({ nft: parseJsonObject(ours.json), ip: ours.ip, ip6: ours.ip6 }, [port]);
+    const admitted = judgeIncoming(ours, port);
     const wasOpen = admitsEverybody(theirs.rules, port);
     if (admitted === "nobody" || (wasOpen && admitted === "some"))
       findings.refuse(
@@ -110,4 +118,30 @@ function checkCopiedRules(theirs: Firewall, ours: Firewall, findings: Findings):
     findings.refuse(
       `this machine lacks a firewall rule that guards Docker's ports: ${text}. Create the chain with iptables -N DOCKER-USER, add the rule, and have both restored at each boot`,
     );
+}
+
+/** On the way back, a port that the cluster's proxy has served leaves the rules for incoming connections behind. */
+export async function checkReturningPorts(
+  site: Site,
+  containers: readonly DockerContainer[],
+  units: readonly { readonly name: string; readonly options: readonly UnitOption[] }[],
+  findings: Findings,
+): Promise<void> {
+  if (!containers.some(isPublic)) return;
+  const theirs = await readFirewall(site.docker);
+  const ours = site.address === undefined ? theirs : await readFirewall(THIS_MACHINE);
+  for (const { name, service, ports } of containers) {
+    const unit = units.find((one) => one.name === `${serviceName(site.project, nameOf(service))}@1.service`);
+    for (const { port, protocol, address } of ports) {
+      if (port === undefined || protocol !== "tcp" || isLoopback(address)) continue;
+      const isProxied =
+        unit === undefined
+          ? INGRESS_PORTS.includes(port)
+          : !publishedPorts(unit.options).some((one) => `:${one}`.endsWith(`:${port}/tcp`));
+      if (isProxied && judgeIncoming(ours, port) !== "everybody" && admitsEverybody(theirs.rules, port))
+        findings.refuse(
+          `the firewall restricts port ${port}, but Docker would open it to everybody for ${name}. Add the restriction to the chain DOCKER-USER, or remove that port from the file`,
+        );
+    }
+  }
 }

@@ -1,6 +1,7 @@
 // Decides for each of Docker's mounts whether it is copied, used in place, left out or refused.
 import { posix } from "node:path";
 import { readMountTable } from "@keelson/host/proc";
+import { overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import { isBelow, isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
@@ -53,6 +54,12 @@ export async function planData(situation: Situation, findings: Findings): Promis
     else copies.push(planCopy(situation, pair, from, to, findings));
   }
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
+  const ofVolumes = [...docker.volumes.values()].filter((path) => path !== undefined).filter(isInDataRoot);
+  for (const { name, ofDocker } of inPlace)
+    if (ofVolumes.some((path) => overlap(path, ofDocker)))
+      findings.refuse(
+        `${name} is mounted by its path, but has files of Docker's volumes, which disappear with Docker. Mount the volume by its name, and run docker compose up -d`,
+      );
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
   for (const other of others) await judgeOther(situation, other, findings);
   for (const rivals of conflicts)

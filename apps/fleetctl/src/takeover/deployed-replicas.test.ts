@@ -17,9 +17,13 @@ it("finds the data of a service that has no unit, such as a destroyed one", () =
     mountOf("/srv/shop/copied", "/copied"),
     mountOf("/srv/shop/kept", "/kept"),
     mountOf("shop_new", "/new"),
+    mountOf("c3", "/named/inner"),
   ];
   const volumes = Object.values(paths).map((path) => ({ path }));
   const project = { name: "shop", directory: "/srv/shop" };
   const [replica] = listDeployedReplicas(project, [], [], [containerOf("db", { mounts })], volumes);
-  expect(Object.fromEntries(replica?.mounts.map(({ target, path }) => [target, path]) ?? [])).toEqual(paths);
+  expect(Object.fromEntries(replica?.mounts.map(({ target, path }) => [target, path]) ?? [])).toEqual({
+    ...paths,
+    "/named/inner": "/var/lib/rkt/volumes/shop_db/inner",
+  });
 });

@@ -3,7 +3,7 @@ import { locateCopy, nameAnonymousVolume, nameOf, nameSource, type Project } fro
 import type { ServiceEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
 import { type UnitOption, unnamedVolumePath } from "@keelson/unit";
-import { VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import type { DockerContainer } from "./inventory.ts";
 import { listMounts, type Replica, type ReplicaMount } from "./replicas.ts";
 
@@ -27,6 +27,18 @@ function findMounts(project: Named, container: DockerContainer, index: number, s
   return mounts;
 }
 
+/** Docker gives a volume of the image its own directory even inside a named volume, where we keep its files. */
+function listInnerMounts(container: DockerContainer, ours: readonly ReplicaMount[]): ReplicaMount[] {
+  const inner: ReplicaMount[] = [];
+  for (const { target, isVolume } of container.mounts) {
+    const above = ours.filter((mount) => isWithin(target, mount.target));
+    const outer = above.toSorted((a, b) => a.target.length - b.target.length).at(-1);
+    if (isVolume && outer?.kind === "data" && outer.target !== target)
+      inner.push({ target, kind: "data", path: outer.path + target.slice(outer.target.length) });
+  }
+  return inner;
+}
+
 /**
  * Returns a replica for each of Docker's containers. A unit says where its data is. A service that is stopped or
  * destroyed, or a job between its runs, has none, but its volumes are still in the cluster.
@@ -47,7 +59,8 @@ export function listDeployedReplicas(
       const unit = units.find(({ name }) => name === `${serviceName(project.name, service)}@${index}.service`);
       const declared = unit === undefined ? [] : listMounts(unit.options, unit.name, []);
       const known = declared.filter(({ kind }) => kind !== "temporary");
-      replicas.push({ service, index, mounts: [...known, ...findMounts(project, container, index, stored)] });
+      const mounts = [...known, ...findMounts(project, container, index, stored)];
+      replicas.push({ service, index, mounts: [...mounts, ...listInnerMounts(container, mounts)] });
     }
   return replicas;
 }

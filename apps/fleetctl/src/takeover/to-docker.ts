@@ -4,6 +4,7 @@ import type { Project } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { CommandError, type Context } from "../io.ts";
+import { checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { Findings } from "./findings.ts";
@@ -39,7 +40,9 @@ export async function returnToDocker(
   const isRepeated = before?.phase === "returning" || before?.phase === "returned";
   const site = await openSite(parts, local, isRepeated ? before.address : (address ?? before?.address));
   const services = (await context.services.services()).filter((one) => one.project === project.name);
-  const containers = (before?.containers ?? []).map((container) => ({ ...container, isRunning: false }));
+  // The container of a service that was removed or renamed since must not start at the next boot.
+  const current = before?.containers.filter(({ service }) => project.services.has(service)) ?? [];
+  const containers = current.map((container) => ({ ...container, isRunning: false }));
   if (before?.phase === "returned" && services.length === 0)
     await finishReturn(context, site, project, { ...before, containers });
   else if (services.length === 0 && !isRepeated)
@@ -60,6 +63,10 @@ export async function returnToDocker(
       origin: before?.origin,
     });
   }
+  for (const { name } of services.filter(({ history, image }) => history?.some((one) => one.image !== image)))
+    context.io.err(
+      `WARNING: ${name} has changed its image. Pull or build it first, so that Docker starts no older one`,
+    );
   context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
   );
@@ -72,7 +79,8 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
   const findings = new Findings();
   const { volumes } = await context.services.call("listVolumes", {});
   const stored = volumes.filter(({ state }) => state !== "removed");
-  const replicas = listDeployedReplicas(project, services, await context.client.units(), docker.containers, stored);
+  const units = await context.client.units();
+  const replicas = listDeployedReplicas(project, services, units, docker.containers, stored);
   const { pairs } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
   if (running !== undefined)
@@ -81,6 +89,7 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     findings.refuse(`${name} can write to the same data. Stop that container first`);
   checkVolumes(situation, stored, pairs, findings);
   await checkLayers(situation, findings);
+  await checkReturningPorts(site, docker.containers, units, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
     const copy = await planCopy(site, pair, findings);
