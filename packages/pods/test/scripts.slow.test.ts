@@ -65,6 +65,22 @@ it.skipIf(!isRoot)("rt-create neither deletes nor adds nor changes a file that c
   expect(await shell(work.path, script)).toBe("db:old\nuploads/in/photo:old\nuploads/photo:old\nrefused\n");
 });
 
+it.skipIf(!isRoot)("rt-forward removes Docker's saved rules for the ports of a takeover, and no others", async () => {
+  await using work = await tempDir("forward");
+  const portMappings = [
+    { hostPort: 8080, containerPort: 80, protocol: "tcp" },
+    { hostPort: 53, containerPort: 53, protocol: "udp", hostIP: "127.0.0.1" },
+  ];
+  await writeFile(work.join("portmap"), JSON.stringify({ runtimeConfig: { portMappings } }));
+  const script = `. $S/rt-forward; ON_MACHINE=; net=/run/pod/net/0-fleet.shop; mkdir -p $net /var/lib/rkt/takeovers
+    cp $T/portmap $net/01-portmap; echo '"keepsPorts": true' >/var/lib/rkt/takeovers/shop.json; iptables -t nat -N DOCKER
+    publish() { iptables -t nat -A DOCKER -d $1 ! -i br-a -p $2 --dport $3 -j DNAT --to-destination 172.18.0.2:$4; }
+    publish 0.0.0.0/0 tcp 8080 1; publish 127.0.0.1 udp 53 2
+    publish 0.0.0.0/0 udp 8080 3; publish 192.0.2.1 udp 53 4; publish 0.0.0.0/0 tcp 808 5
+    drop_stale_ports /run/pod uuid; iptables -t nat -S DOCKER | sed -n 's/.*://p' | xargs`;
+  expect(await shell(work.path, script, "--net")).toBe("3 4 5\n");
+});
+
 it.skipIf(!isRoot)("rt-create follows a later chown or chmod, unless the directory has been written to", async () => {
   await using work = await tempDir("access");
   const script = `mkdir /run/sent; echo a >/run/sent/a; p=/var/lib/rkt/projects/shop
