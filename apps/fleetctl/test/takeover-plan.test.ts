@@ -52,7 +52,6 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       docker: { containers: [containerOf("web", container)], others: [], volumes: new Map() },
       replicas: [{ service: "web", index: 1, mounts, ports: [], ipv6Ports: [], proxiedPorts: [] }],
       volumes: [],
-      earlier: [],
       forgetData: [],
       ...more,
     });
@@ -133,6 +132,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const docker = { containers: [containerOf("web", { mounts: [volume] })], others, volumes: new Map() };
     await expect(plan({}, ours, { docker })).rejects.toThrow("--forget-data shop-backup-1");
     await expect(plan({}, ours, { docker, forgetData: ["shop-backup-1"] })).resolves.toMatchObject({ steps: [] });
+  });
+
+  it("never replaces the files of an earlier takeover", async () => {
+    await write("keelson/db/rows", "newer");
+    const mounts = [mountOf("shop_db", "/db", { source: `${root}/docker/db` })];
+    const ours = [dataAt("/db", "keelson/db")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow("may be newer");
+    await expect(plan({ mounts }, ours, { forgetData: ["shop_db"] })).resolves.toMatchObject({ copies: [] });
   });
 
   it("refuses to use one of Docker's volumes in place", async () => {

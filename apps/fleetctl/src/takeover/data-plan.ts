@@ -111,9 +111,9 @@ function planCopy(situation: Situation, pair: Pair, from: Probe, to: Probe, find
     );
   else if (to.isMountPoint)
     findings.refuse(`${name} cannot replace ${ofKeelson}, which is a mount point. Use a directory inside it`);
-  else if (hasFiles(to) && !situation.earlier.includes(ofKeelson))
+  else if (hasFiles(to))
     findings.refuse(
-      `${name} would replace ${ofKeelson}, which already has files. Move them away, or delete them with fleetctl volume rm`,
+      `${name} would replace ${ofKeelson}, which already has files that may be newer. To keep those instead, add --forget-data ${quoteShellWord(name)}. Otherwise move them away, or delete them with fleetctl volume rm`,
     );
   const link = to.path === ofKeelson ? undefined : ofKeelson;
   const copy = { name, from: from.path, to: to.path, isFile: from.kind === "file", link };

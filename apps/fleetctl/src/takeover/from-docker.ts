@@ -117,7 +117,7 @@ export class Takeover {
 
   /** Moves the data and deploys the services. Returns the exit code. @throws CommandError */
   async carryOut(definitions: readonly Definition[], steps: DeploySteps): Promise<number> {
-    const { context, site, project, flags, docker, earlier, switched } = this.#attempt;
+    const { context, site, project, flags, docker, switched } = this.#attempt;
     const adopt = async (paths: readonly string[]) => {
       const services = definitions.map((one) => adoptData(one, listReplicas(project, one), paths, site.machine.id));
       await steps.check(services);
@@ -134,7 +134,6 @@ export class Takeover {
       docker,
       replicas: definitions.flatMap((definition) => listReplicas(project, definition)),
       volumes: (await context.services.call("listVolumes", {})).volumes,
-      earlier: earlier?.paths ?? [],
       forgetData: flags.forgetData ?? [],
       skipsBackup: flags.skipsBackup,
     });

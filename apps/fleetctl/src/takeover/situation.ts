@@ -11,8 +11,6 @@ export interface Situation {
   readonly replicas: readonly NewReplica[];
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
-  /** The paths that an earlier takeover of this project has filled. */
-  readonly earlier: readonly string[];
   readonly forgetData: readonly string[];
   readonly skipsBackup?: boolean;
 }

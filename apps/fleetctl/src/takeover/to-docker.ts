@@ -12,7 +12,7 @@ import { finishReturn, handBack } from "./hand-back.ts";
 import { explainLooseFiles, listLayerFiles } from "./loose-files.ts";
 import { listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
-import { readRecord } from "./record.ts";
+import { hasRunSince, readRecord } from "./record.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -43,14 +43,17 @@ export async function returnToDocker(
   // The container of a service that was removed or renamed since must not start at the next boot.
   const current = before?.containers.filter(({ service }) => project.services.has(service)) ?? [];
   const containers = current.map((container) => ({ ...container, isRunning: false }));
+  const docker = await readDockerProject(site);
+  // Without services, the cluster has the newer data only if Docker has not run since the takeover.
+  const isNewer =
+    services.length > 0 || isRepeated || (before?.phase === "done" && !hasRunSince(before, docker.containers));
   if (before?.phase === "returned" && services.length === 0)
     await finishReturn(context, site, project, { ...before, containers });
-  else if (services.length === 0 && !isRepeated)
+  else if (!isNewer)
     throw new CommandError(
-      `the cluster has no services of ${project.name}. Deploy it again, so that its volumes are known`,
+      `the cluster has no services of ${project.name}. If its data is newer than Docker's, deploy it again first`,
     );
   else {
-    const docker = await readDockerProject(site);
     const earlier = before?.phase === "returning" ? before.copies : [];
     await handBack(context, site, project, {
       version: 1,
