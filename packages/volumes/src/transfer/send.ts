@@ -12,7 +12,6 @@ import { isPresent } from "../files/install.ts";
 import { listFiles } from "../files/listing.ts";
 import { resolvePath } from "../files/resolve.ts";
 import { copyChanges, type Destination, preCopy } from "../files/rsync.ts";
-import { syncFileSystems } from "../files/tools.ts";
 import { openView } from "../files/view.ts";
 import type { TaskHandlers, Work } from "../worker/work.ts";
 import { requestStep } from "./client.ts";
