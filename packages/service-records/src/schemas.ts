@@ -48,7 +48,9 @@ export {
   ServerReport,
 } from "./core/notifications.ts";
 export {
+  type Baseline,
   type DeploymentRecord,
+  type ReleaseDelta,
   type ReleasedService,
   type ReleaseRecord,
   type SavedRelease,

@@ -58,6 +58,7 @@ export const FEATURES = {
   dockerOrigins: onMachines("0.7.0", "a takeover from Docker"),
   renewedVolumes: onMachines("0.7.0", "--renew-anon-volumes"),
   pitrScript: onMachines("0.7.0", "mounting the pitr.sh that comes with Keelson"),
+  releaseDeltas: onMachines("0.7.0", "storing a release as a delta"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;
 

@@ -27,6 +27,22 @@ export const ReleaseRecord = z.object({
 });
 export type ReleaseRecord = z.infer<typeof ReleaseRecord>;
 
+/** `services/baseline/<project>.<number>`: the services of a large project, from which its deltas start. It never changes. */
+export const Baseline = ReleaseRecord.pick({ services: true });
+export type Baseline = z.infer<typeof Baseline>;
+
+/** `services/delta/<project>.<number>`: a release of a large project, stored as its differences from a baseline. */
+export const ReleaseDelta = ReleaseRecord.omit({ services: true }).extend({
+  /** The number of the baseline. */
+  baseline: z.int(),
+  /** The services that are new or different. */
+  changed: z.record(name, ReleasedService),
+  removed: z.array(name),
+  /** The `previousCode` of the services that differ in nothing else. */
+  previousCodes: z.record(name, ReleasedService.shape.previousCode.unwrap()),
+});
+export type ReleaseDelta = z.infer<typeof ReleaseDelta>;
+
 /** `saved/<file>` below the data prefix: all that is needed to deploy a service again. */
 export const SavedService = RevisionRecord.omit({ safeguards: true }).extend({
   name,

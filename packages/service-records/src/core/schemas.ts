@@ -8,7 +8,7 @@ import { ExposureRecord } from "./exposure.ts";
 import { ImageReport } from "./images.ts";
 import { Ledger, NotificationSettings } from "./notifications.ts";
 import { DockerOrigin } from "./origin.ts";
-import { DeploymentRecord, ReleaseRecord, SavedRelease } from "./releases.ts";
+import { Baseline, DeploymentRecord, ReleaseDelta, ReleaseRecord, SavedRelease } from "./releases.ts";
 import { ImageConfig, ServiceRecord } from "./service.ts";
 import { contentId, list, name, port, recipient, subnet } from "./syntax.ts";
 import { BackupSettings, MachineReport, OperationRecord, ProjectRestore, Timeline, VolumeRecord } from "./volumes.ts";
@@ -27,7 +27,10 @@ export type RepairRecord = z.infer<typeof RepairRecord>;
 /** The records below `services/` that exist once for each name. */
 export const COLLECTIONS = {
   service: ServiceRecord,
+  /** Read these three with `readReleases` of @keelson/services. */
   release: ReleaseRecord,
+  delta: ReleaseDelta,
+  baseline: Baseline,
   deployment: DeploymentRecord,
   saved: SavedRelease,
   timeline: Timeline,

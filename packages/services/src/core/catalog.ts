@@ -1,7 +1,16 @@
 // Reads the releases and deployments of a project.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { DeploymentRecord, ReleaseRecord, ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import type {
+  Baseline,
+  DeploymentRecord,
+  ReleaseDelta,
+  ReleaseRecord,
+  ServiceRecord,
+  Spec,
+} from "@keelson/service-records/schemas";
+import { memoize } from "@keelson/types";
+import { applyDifferences } from "./deltas.ts";
 
 /** Returns the name under which a release and its deployment are stored. The name of a project has no dots. */
 export const nameRelease = (project: string, number: number): string => `${project}.${number}`;
@@ -18,9 +27,36 @@ const OPEN_PHASES: readonly DeploymentRecord["phase"][] = [
 /** Reports whether the controller still has to finish a deployment. */
 export const isOpen = ({ phase }: DeploymentRecord): boolean => OPEN_PHASES.includes(phase);
 
+const expandDelta = memoize((delta: ReleaseDelta, baseline: Baseline): ReleaseRecord => {
+  const { project, number, createdMs, cause } = delta;
+  return { project, number, createdMs, cause, services: applyDifferences(baseline.services, delta) };
+});
+
+const joinReleases = memoize(
+  (
+    complete: ReadonlyMap<string, ReleaseRecord>,
+    deltas: ReadonlyMap<string, ReleaseDelta>,
+    baselines: ReadonlyMap<string, Baseline>,
+  ): ReadonlyMap<string, ReleaseRecord> => {
+    const releases = new Map(complete);
+    for (const [name, delta] of deltas) {
+      const baseline = baselines.get(nameRelease(delta.project, delta.baseline));
+      if (baseline !== undefined) releases.set(name, expandDelta(delta, baseline));
+    }
+    return releases;
+  },
+);
+
+/** Returns the releases of all projects by name, including those that are stored as deltas. */
+export const readReleases = (view: ServiceView): ReadonlyMap<string, ReleaseRecord> =>
+  joinReleases(view.all("release"), view.all("delta"), view.all("baseline"));
+
+export const findRelease = (view: ServiceView, project: string, number: number): ReleaseRecord | undefined =>
+  readReleases(view).get(nameRelease(project, number));
+
 /** Returns the stored releases of a project, the oldest first. */
 export function listStoredReleases(view: ServiceView, project: string): ReleaseRecord[] {
-  return [...view.all("release").values()].filter((one) => one.project === project).sort((a, b) => a.number - b.number);
+  return [...readReleases(view).values()].filter((one) => one.project === project).sort((a, b) => a.number - b.number);
 }
 
 /** Returns the deployments of a project, the oldest first. */

@@ -16,7 +16,15 @@ import type {
   Settings,
   Spec,
 } from "@keelson/service-records/schemas";
-import { findHash, listDeployments, listStoredReleases, nameRelease, readCurrentSpec, readOwn } from "./catalog.ts";
+import {
+  findHash,
+  findRelease,
+  listDeployments,
+  listStoredReleases,
+  nameRelease,
+  readCurrentSpec,
+  readOwn,
+} from "./catalog.ts";
 import { isWaitingForData } from "./progress.ts";
 import { listPublished } from "./published-ports.ts";
 import { instancesOf } from "./units.ts";
@@ -54,7 +62,7 @@ export function adoptRelease(
   };
   if (members.every(isRecorded)) return undefined;
   const last = findLastNumber(view, project, members);
-  const isTaken = [view.get("release", nameRelease(project, last)), view.get("deployment", nameRelease(project, last))];
+  const isTaken = [findRelease(view, project, last), view.get("deployment", nameRelease(project, last))];
   const services = members.map((record) => {
     const { revision, settings } = readCurrentSpec(record);
     const { dependsOn } = readOwn(stored.at(-1)?.services ?? {}, record.name) ?? {};

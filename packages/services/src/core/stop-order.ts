@@ -2,6 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ReleaseRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { memoize } from "@keelson/types";
+import { readReleases } from "./catalog.ts";
 
 type Graph = ReadonlyMap<string, readonly string[]>;
 
@@ -29,7 +30,7 @@ function listReachable(graph: Graph | undefined, first: string): string[] {
  * gone already. Services that need each other have no order.
  */
 export function listNeeded(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
-  const graph = readGraphs(view.all("release")).get(wanted.runtime.project);
+  const graph = readGraphs(readReleases(view)).get(wanted.runtime.project);
   return listReachable(graph, name).filter((other) => !listReachable(graph, other).includes(name));
 }
 

@@ -5,7 +5,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
-import { findDeployment, listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
+import { findDeployment, findRelease, listStoredReleases, readOwn } from "../core/catalog.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec } from "../core/progress.ts";
 import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
@@ -90,8 +90,7 @@ function asksForOtherCode(before: ServiceRecord | undefined, after: ServiceRecor
 
 /** A large deploy stores its release in its last transaction. Until then, nothing is known about its code. */
 const isRecorded = (view: ServiceView, { wanted }: ServiceRecord): boolean =>
-  wanted.release !== undefined &&
-  view.get("release", nameRelease(wanted.runtime.project, wanted.release)) !== undefined;
+  wanted.release !== undefined && findRelease(view, wanted.runtime.project, wanted.release) !== undefined;
 
 /** Returns why a revision of a service may not fit the present data, or undefined if it does. */
 export function explainMisfit(

@@ -158,7 +158,7 @@ export class SimOperator {
       const { wanted, good } = record;
       return writeService(view, { ...record, history, wanted: strip(wanted), good: good && strip(good) });
     });
-    for (const kind of ["release", "deployment"] as const)
+    for (const kind of ["release", "delta", "baseline", "deployment"] as const)
       writes.push(...[...view.all(kind).keys()].map((name) => view.put(kind, name, undefined)));
     for (const { key, value } of fleet.etcd.read([{ prefix: view.keys.data("revisions/") }]).entries)
       writes.push({ type: "put", key, value: JSON.stringify({ ...JSON.parse(value), settings: undefined }) });

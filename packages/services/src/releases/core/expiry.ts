@@ -1,7 +1,8 @@
 // Decides which releases, deployments, pruned services and exposures a project no longer needs.
 import type { Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import { isOpen, listDeployments, listStoredReleases, nameRelease } from "../../core/catalog.ts";
+import { isOpen, listDeployments, listStoredReleases, nameRelease, readReleases } from "../../core/catalog.ts";
+import { deleteRelease, deleteUnusedBaselines } from "./storage.ts";
 
 const RELEASES_KEPT = 10;
 /** A rollback needs the current release and the one before it, however many attempts have failed since. */
@@ -25,13 +26,15 @@ export function planExpiry(view: ServiceView): Write[] {
   const services = view.all("service");
   const inUse = new Set(services.values().map(({ wanted }) => wanted.runtime.project));
   const projects = new Set(
-    [...view.all("release").values(), ...view.all("deployment").values()].map((one) => one.project),
+    [...readReleases(view).values(), ...view.all("deployment").values()].map((one) => one.project),
   );
   const ofReleases = [...projects].flatMap((project) =>
-    listExpiredNumbers(view, project, inUse.has(project)).map((number) =>
-      (["release", "deployment"] as const).map((kind) => view.put(kind, nameRelease(project, number), undefined)),
-    ),
+    listExpiredNumbers(view, project, inUse.has(project)).map((number) => {
+      const name = nameRelease(project, number);
+      return [deleteRelease(view, name), view.put("deployment", name, undefined)];
+    }),
   );
+  const ofBaselines = deleteUnusedBaselines(view).map((write) => [write]);
   const ofPruned = [...view.all("pruned").values()].flatMap(({ name, wanted }): Write[][] => {
     const [live, removal] = [services.get(name), view.put("pruned", name, undefined)];
     // A new service of that name has taken over its revisions.
@@ -50,5 +53,5 @@ export function planExpiry(view: ServiceView): Write[] {
     (project) => !inUse.has(project) && !restorable.has(project),
   );
   const ofExposures = forgotten.map((project) => [view.put("exposure", project, undefined)]);
-  return [...ofReleases, ...ofPruned, ...ofExposures].slice(0, WRITES_MAX / 2).flat();
+  return [...ofReleases, ...ofBaselines, ...ofPruned, ...ofExposures].slice(0, WRITES_MAX / 2).flat();
 }

@@ -28,6 +28,7 @@ import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";
 import { listMoves } from "../../traffic/core/moves.ts";
 import { isEffective } from "./prerequisites.ts";
+import { putRelease } from "./storage.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** How long an atomic deploy watches its services after their rollouts, and how long a replica must run after a crash. */
@@ -144,7 +145,10 @@ class ReleaseDraft {
     const writes = [view.put("deployment", name, this.#createDeployment(next, this.#members))];
     if (this.#adopted !== undefined)
       writes.push(view.put("release", nameRelease(project, this.#adopted.number), this.#adopted));
-    if (this.#command.hasMore !== true) writes.push(view.put("release", name, this.#createRelease(next, nowMs)));
+    if (this.#command.hasMore !== true) {
+      const release = this.#createRelease(next, nowMs);
+      writes.push(...putRelease(view, release, listSettled(next, release)));
+    }
     return {
       deployments: [{ project, release: this.number }],
       conditions: [view.unchanged("deployment", name)],
@@ -253,6 +257,16 @@ class ReleaseDraft {
     const services = Object.fromEntries(remaining.map(describe));
     return { project, number: this.number, createdMs, cause: this.#command.cause, services };
   }
+}
+
+/** Returns the services of a release as the next one will list them, if it changes nothing and this one has succeeded. */
+function listSettled(next: NextState, { services }: ReleaseRecord): ReleaseRecord["services"] {
+  const settled = Object.entries(services).map(([name, service]): [string, ReleasedService] => {
+    const record = next.get(name);
+    const code = record.lastRun === undefined ? findCode(record, service.revision) : undefined;
+    return [name, { ...service, previousCode: code ?? null }];
+  });
+  return Object.fromEntries(settled);
 }
 
 /** Marks the wanted state of a service as that of a release. If its rollout is already complete, so is its part of the deployment. */

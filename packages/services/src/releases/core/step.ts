@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
-import { findDeployment, nameRelease, readOwn } from "../../core/catalog.ts";
+import { findDeployment, findRelease, readOwn } from "../../core/catalog.ts";
 import { isWaitingForData } from "../../core/progress.ts";
 import { sortForStop } from "../../core/stop-order.ts";
 import type { ExitWatch } from "./exit-watch.ts";
@@ -62,7 +62,7 @@ function readMember(view: ServiceView, deployment: DeploymentRecord, name: strin
 
 function isUntried(view: ServiceView, { project, release }: DeploymentRecord, record: ServiceRecord): boolean {
   if (record.lastRun === undefined || record.isStopped) return false;
-  const released = readOwn(view.get("release", nameRelease(project, release))?.services ?? {}, record.name);
+  const released = readOwn(findRelease(view, project, release)?.services ?? {}, record.name);
   return released !== undefined && released.settings.replicas > 0;
 }
 
