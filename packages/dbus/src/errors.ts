@@ -24,3 +24,5 @@ export function isBusError(error: unknown, name: string): boolean {
   if (error instanceof DBusError) return error.type === name;
   return error instanceof UnitManagerError && error.details["dbusError"] === name;
 }
+
+export const NO_SUCH_UNIT = "org.freedesktop.systemd1.NoSuchUnit";

@@ -1,5 +1,5 @@
 import { lstat } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { abortable } from "@keelson/host/abortable";
 import { type Logger, silentLogger } from "@keelson/types";
@@ -21,7 +21,7 @@ import {
   unitTakenError,
   unnamedVolumeTarget,
 } from "@keelson/unit";
-import { isBusError } from "./errors.ts";
+import { isBusError, NO_SUCH_UNIT } from "./errors.ts";
 import { readJournal, searchJournal } from "./journalctl.ts";
 import { removeLeftovers } from "./leftovers.ts";
 import { namesOf, Ownership } from "./ownership.ts";
@@ -43,9 +43,10 @@ export interface SystemdUnitManagerOptions {
 }
 
 const SYSTEM_BUS = "unix:path=/run/dbus/system_bus_socket";
-const NO_SUCH_UNIT = "org.freedesktop.systemd1.NoSuchUnit";
 const RETRY_FIRST_MS = 50;
 const RETRY_MS_MAX = 2000;
+/** The delay of a reload for which nothing waits. The units that were just loaded start first, and further changes share it. */
+const LATE_RELOAD_MS = 3_000;
 
 /**
  * Manages the units of systemd over D-Bus. It connects at first use and reconnects after a lost connection. Its only state is the units directory: a new
@@ -66,6 +67,7 @@ export class SystemdUnitManager implements UnitManager {
   #refreshing = false;
   #reloading: Promise<void> = Promise.resolve();
   #nextReload: Promise<void> | undefined;
+  #lateReload: NodeJS.Timeout | undefined;
   /** Pending load or unload of each unit. Each consists of several steps on files and systemd. */
   readonly #busy = new Map<string, Promise<unknown>>();
 
@@ -117,26 +119,27 @@ export class SystemdUnitManager implements UnitManager {
 
   async load(units: readonly UnitFile[]): Promise<void> {
     const installed = units.filter(({ name, content }) => hasInstall(name, content)).map(({ name }) => name);
+    const names = units.map(({ name }) => name);
     await Promise.all(units.map((unit) => this.#checkNames(unit)));
-    await this.#exclusive(
-      units.map(({ name }) => name),
-      async () => {
-        const systemd = await this.#connected();
-        const before = await Promise.all(
-          units.map(async ({ name }) => ({ name, content: await this.#files.read(name) })),
-        );
-        try {
-          for (const unit of units) await this.#files.write(unit);
-          await systemd.linkUnitFiles(units.map(({ name }) => this.#files.path(name)));
-          if (installed.length > 0) await systemd.enableUnitFiles(installed);
-        } catch (error) {
-          await this.#restore(systemd, before);
-          throw error;
-        }
-      },
-    );
-    await this.#reload();
-    for (const { name } of units) this.#onChanged(name);
+    const hasNewLinks = names.some((name) => !this.#files.has(name));
+    await this.#exclusive(names, async () => {
+      const systemd = await this.#connected();
+      const before = await Promise.all(
+        units.map(async ({ name }) => ({ name, content: await this.#files.read(name) })),
+      );
+      try {
+        for (const unit of units) await this.#files.write(unit);
+        await systemd.linkUnitFiles(units.map(({ name }) => this.#files.path(name)));
+        if (installed.length > 0) await systemd.enableUnitFiles(installed);
+      } catch (error) {
+        await this.#restore(systemd, before);
+        throw error;
+      }
+    });
+    const isCurrent = installed.length === 0 && (await this.#holdsNone(names)) && (await this.#findsAll(names));
+    if (!isCurrent) await this.#reload();
+    else if (hasNewLinks) this.#reloadLater();
+    for (const name of names) this.#onChanged(name);
   }
 
   async unload(names: readonly string[]): Promise<void> {
@@ -162,7 +165,8 @@ export class SystemdUnitManager implements UnitManager {
       }
       await this.#relinkInstances(systemd, mine);
     });
-    await this.#reload();
+    if (await this.#holdsNone(mine)) this.#reloadLater();
+    else await this.#reload();
   }
 
   async start(name: string, options: JobOptions = {}): Promise<JobResult> {
@@ -232,6 +236,7 @@ export class SystemdUnitManager implements UnitManager {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort();
     this.#subscribers.clear();
+    clearTimeout(this.#lateReload);
     await Promise.allSettled(this.#busy.values());
     (await this.#systemd?.catch(() => undefined))?.close();
   }
@@ -307,6 +312,31 @@ export class SystemdUnitManager implements UnitManager {
       // systemd has removed the inactive unit from memory, so there is nothing to reset.
       if (!isBusError(error, NO_SUCH_UNIT)) throw error;
     }
+  }
+
+  /** Reports whether systemd has none of these units in memory, and so reads their files at their next use. A template may have instances there. */
+  async #holdsNone(names: readonly string[]): Promise<boolean> {
+    if (names.some((name) => isTemplate(parseUnitName(name)))) return false;
+    const systemd = await this.#connected();
+    const held = await Promise.all(names.map((name) => systemd.holdsUnit(name)));
+    return !held.includes(true);
+  }
+
+  /** Reports whether systemd finds the files of these units. It notices a new link only by the time of its directory, which is coarse. */
+  async #findsAll(names: readonly string[]): Promise<boolean> {
+    const systemd = await this.#connected();
+    const origins = await Promise.all(names.map((name) => systemd.originOf(name)));
+    return origins.every(
+      ({ loadState, fragmentPath }, i) => loadState === "loaded" && basename(fragmentPath) === names[i],
+    );
+  }
+
+  /** Schedules a reload after a change of links. Until then, `systemctl status` of newer systemd versions warns about every unit of the machine. */
+  #reloadLater(): void {
+    this.#lateReload ??= setTimeout(() => {
+      this.#lateReload = undefined;
+      this.#reload().catch((error: unknown) => this.#log.debug("failed to reload systemd", { error }));
+    }, LATE_RELOAD_MS).unref();
   }
 
   /** Runs a daemon-reload. Requests during a reload share the next one. */

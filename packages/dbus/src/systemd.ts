@@ -1,6 +1,7 @@
 import type { JobResult, LoadState, UnitStatus } from "@keelson/unit";
 import { Variant } from "dbus-next";
 import { BusConnection, type BusSignal } from "./bus.ts";
+import { isBusError, NO_SUCH_UNIT } from "./errors.ts";
 import { unitOfPath, unitPath } from "./names.ts";
 
 const SYSTEMD = "org.freedesktop.systemd1";
@@ -102,6 +103,17 @@ export class Systemd {
   /** Makes systemd re-read all unit files, as `systemctl daemon-reload` does. */
   async reload(): Promise<void> {
     await this.#manager("Reload");
+  }
+
+  /** Reports whether systemd has a unit in memory. It drops a unit that is neither active, failed nor referenced. Unlike other queries, this one loads nothing. */
+  async holdsUnit(name: string): Promise<boolean> {
+    try {
+      await this.#manager("GetUnit", "s", [name]);
+      return true;
+    } catch (error) {
+      if (isBusError(error, NO_SUCH_UNIT)) return false;
+      throw error;
+    }
   }
 
   async resetFailedUnit(name: string): Promise<void> {

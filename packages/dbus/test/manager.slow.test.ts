@@ -185,6 +185,34 @@ describe.skipIf(problem !== undefined)("SystemdUnitManager", () => {
     expect(await settled).toBe("listed");
   });
 
+  it.for([
+    ["stopped", 0],
+    ["running", 1],
+    ["failed", 1],
+  ] as const)("starts the new file of a unit that was %s, after %d reloads", async ([state, reloads]) => {
+    const name = `replaced-${state}.service`;
+    await manager.load([{ name, content: SLEEPER }]);
+    await manager.start(name);
+    if (state === "stopped") await manager.stop(name);
+    if (state === "failed") await sh(`systemctl kill -s KILL ${name}`);
+    await expect.poll(async () => (await manager.status(name)).activeState === "active").toBe(state === "running");
+    // A new manager has no late reload pending.
+    await manager[Symbol.asyncDispose]();
+    manager = openManager(machine);
+    using reload = vi.spyOn(Systemd.prototype, "reload");
+    await manager.load([{ name, content: SLEEPER.replace("1000", "2000") }]);
+    expect(reload).toHaveBeenCalledTimes(reloads);
+    await manager.stop(name);
+    await manager.start(name);
+    expect(await sh(`systemctl show -P ExecStart ${name}`)).toContain("sleep 2000");
+  });
+
+  it("starts a new unit at once, and later leaves systemd with no need for a reload", async () => {
+    await manager.load([{ name: "fresh.service", content: SLEEPER }]);
+    expect(await manager.start("fresh.service")).toBe("done");
+    await expect.poll(() => sh("systemctl show -P NeedDaemonReload fresh.service")).toBe("no");
+  });
+
   it("loads many units at once with few reloads", async () => {
     const before = Number(await sh("journalctl -b _PID=1 -o cat | grep -c '^Reloading'"));
     await Promise.all(
