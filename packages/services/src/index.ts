@@ -152,6 +152,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
         proxyChecks.run(signal),
         lastState.run(signal),
         health.run(signal),
+        replicas.room.run(signal),
         volumes.run(signal),
         guard.run(signal),
         images?.run(signal),

@@ -3,9 +3,10 @@ import { existsSync } from "node:fs";
 import { MIRROR_PATHS, readMirror } from "@keelson/boot/mirror";
 import type { OpenedManager } from "@keelson/fleet";
 import type { MachineFinding, Probe } from "@keelson/fleet/internal";
+import { isInContainer, readContainerMemory, readKernelMemory } from "@keelson/host/memory";
 import { readKernelFile } from "@keelson/host/proc";
 import { AGENT_SOCKET, AgentClient, describeMissingMounts } from "@keelson/update/client";
-import { assessMemory, assessRaid, parseCgroupMemory, parseMeminfo } from "../core/host-health.ts";
+import { assessMemory, assessRaid } from "../core/host-health.ts";
 import { assessMirror } from "../core/mirror.ts";
 import { releaseStatus } from "../release.ts";
 import { osVersion } from "../system.ts";
@@ -50,12 +51,9 @@ function checkArrays(): MachineFinding[] {
 }
 
 function checkMemory(): MachineFinding[] {
-  if (!existsSync("/run/systemd/container"))
-    return assessMemory(parseMeminfo(readKernelFile("/proc/meminfo")), readKernelFile("/proc/pressure/memory"));
-  // In a container, /proc describes the host.
-  const read = (name: string) => readKernelFile(`/sys/fs/cgroup/memory.${name}`);
-  const memory = parseCgroupMemory(read("max"), read("current"), read("stat"));
-  return memory === undefined ? [] : assessMemory(memory, read("pressure"));
+  if (!isInContainer()) return assessMemory(readKernelMemory(), readKernelFile("/proc/pressure/memory"));
+  const memory = readContainerMemory();
+  return memory === undefined ? [] : assessMemory(memory, readKernelFile("/sys/fs/cgroup/memory.pressure"));
 }
 
 async function callUpdated(): Promise<MachineFinding[]> {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { assessClock, assessMemory, assessRaid, parseCgroupMemory, parseMeminfo } from "./host-health.ts";
+import { assessClock, assessMemory, assessRaid } from "./host-health.ts";
 
 it.each([
   ["raid1 sdb1[1] sda1[0]", "[2/2] [UU]\n  [=>...]  check =  5.0%", /^$/],
@@ -23,17 +23,8 @@ it.each([
   [4_000, 2_000, 50, 0],
   [256_000, 4_000, 0, 0],
 ])("judges %d MB of memory with %d MB available and %d percent of stalls", (total, available, stalls, count) => {
-  const memory = parseMeminfo(`MemTotal:  ${total}000 kB\nMemAvailable:  ${available}000 kB\n`);
+  const memory = { totalBytes: total * 2 ** 20, availableBytes: available * 2 ** 20 };
   expect(assessMemory(memory, `some avg10=99.00\nfull avg10=${stalls}.00 avg60=0.00\n`)).toHaveLength(count);
-});
-
-it("counts the cache of a cgroup as available", () => {
-  const stat = "inactive_file 30\nactive_file 20\nslab_reclaimable 1\n";
-  expect(["100\n", "max\n", ""].map((max) => parseCgroupMemory(max, "100\n", stat)?.availableBytes)).toEqual([
-    51,
-    undefined,
-    undefined,
-  ]);
 });
 
 it("blames only a clock that disagrees with all others", () => {

@@ -11,22 +11,6 @@ interface Memory {
   readonly availableBytes: number;
 }
 
-const readField = (text: string, name: string) => Number(new RegExp(`^${name}:? +(\\d+)`, "m").exec(text)?.[1]);
-
-/** Parses /proc/meminfo. */
-export const parseMeminfo = (text: string): Memory => ({
-  totalBytes: 1_024 * readField(text, "MemTotal"),
-  availableBytes: 1_024 * readField(text, "MemAvailable"),
-});
-
-/** Parses memory.max, memory.current and memory.stat. Returns undefined for a cgroup without a limit. */
-export function parseCgroupMemory(max: string, current: string, stat: string): Memory | undefined {
-  const totalBytes = Number(max);
-  const reclaimable =
-    readField(stat, "active_file") + readField(stat, "inactive_file") + readField(stat, "slab_reclaimable");
-  return totalBytes > 0 ? { totalBytes, availableBytes: totalBytes - Number(current) + reclaimable } : undefined;
-}
-
 /** `pressure` is the text of /proc/pressure/memory. Stalls alone prove nothing, because a container at its own limit causes them, too. */
 export function assessMemory({ totalBytes, availableBytes }: Memory, pressure: string): MachineFinding[] {
   const isThrashing = Number(/^full avg10=(\S+)/m.exec(pressure)?.[1]) >= STALLED_PERCENT;

@@ -57,6 +57,7 @@ export const FEATURES = {
   oldCopies: onMachines("0.7.0", "choosing an old copy"),
   dockerOrigins: onMachines("0.7.0", "a takeover from Docker"),
   renewedVolumes: onMachines("0.7.0", "--renew-anon-volumes"),
+  spareAdmission: onMachines("0.7.0", "checking the free memory before a spare starts"),
   pitrScript: onMachines("0.7.0", "mounting the pitr.sh that comes with Keelson"),
   releaseDeltas: onMachines("0.7.0", "storing a release as a delta"),
 } as const satisfies Record<string, Requirement>;

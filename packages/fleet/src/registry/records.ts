@@ -91,6 +91,8 @@ export interface HealthReport {
   readonly unnamedVolumes?: readonly string[];
   /** The TCP ports on which a replica's container listens. Undefined if they are not known. */
   readonly openPorts?: readonly number[];
+  /** The most memory that a replica had used when the last deploy of its service began. It is only reported if that deploy can have spares. */
+  readonly memoryBytes?: number;
 }
 
 /** Returns the revision of the last change of a unit's file or machine. */
@@ -218,6 +220,7 @@ export function formatState(state: StateRecord): string {
     autoPort: state.autoPort,
     unnamedVolumes: state.unnamedVolumes,
     openPorts: state.openPorts,
+    memoryBytes: state.memoryBytes,
     observedRevision: state.observedRevision,
   });
 }
@@ -249,6 +252,7 @@ export function parseState(text: string): StateRecord | undefined {
     autoPort: Number(json["autoPort"]) || undefined,
     unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,
     openPorts: Array.isArray(json["openPorts"]) ? json["openPorts"].filter(Number.isInteger) : undefined,
+    memoryBytes: Number(json["memoryBytes"]) || undefined,
     observedRevision: Number(json["observedRevision"]) || undefined,
   };
 }

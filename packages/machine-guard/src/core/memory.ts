@@ -40,7 +40,9 @@ export function parseMemorySample(meminfo: string, pressure: string, vmstat: str
   };
 }
 
-export const isShort = ({ availableBytes, freeSwapBytes, totalBytes }: MemorySample): boolean =>
+type MemorySizes = Pick<MemorySample, "availableBytes" | "freeSwapBytes" | "totalBytes">;
+
+export const isShort = ({ availableBytes, freeSwapBytes, totalBytes }: MemorySizes): boolean =>
   availableBytes + freeSwapBytes < Math.min(SHORT_BYTES, totalBytes / 4);
 
 /** Reports whether the machine thrashed between two samples. Stalls alone prove nothing, because a container also stalls at its own limit. */

@@ -1,8 +1,10 @@
+import type { Memory } from "@keelson/host/memory";
 import type { Table } from "@keelson/proxy/core";
 import type { FileEntries, Runtime } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import type { Readiness } from "../replicas/core/health/readiness.ts";
 import type { Suspicion } from "../replicas/core/health/suspicion.ts";
+import type { Footprint } from "../replicas/core/rollout/room.ts";
 import type { LocalReplica } from "../traffic/core/table.ts";
 
 export type Address = Pick<LocalReplica, "address" | "autoPort">;
@@ -84,6 +86,10 @@ export interface ReplicaHost {
   hasUdpListener(pid: number): Promise<boolean>;
   /** Returns the number of connections that others have to some ports in the network namespace of a process. */
   countConnections(pid: number, ports: readonly number[]): Promise<number>;
+  /** Returns the memory of a unit with this main process, or undefined if it cannot be measured. */
+  readFootprint(unit: UnitName, pid: number): Footprint | undefined;
+  /** Returns the memory of the whole machine. */
+  readMemory(): Memory;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
   probe(
     address: string,

@@ -5,6 +5,7 @@ import { createServer, isIPv4 } from "node:net";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readMachineMemory } from "@keelson/host/memory";
 import { ignoreMissing, listOptional, readOptional } from "@keelson/host/optional";
 import { readWritableVolumes } from "@keelson/machine-guard";
 import { countConnections, countSockets, hasUdpListener, listeningPorts, machineRoutes } from "@keelson/proxy";
@@ -14,6 +15,7 @@ import { ADDRESS_VARIABLE, parseReplicaUnit, projectNetwork, ServiceError } from
 import { parseJsonObject, type UnitName } from "@keelson/types";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import { formatTable } from "../traffic/core/table-cache.ts";
+import { readFootprint } from "./footprint.ts";
 import type { Address, AgentState, ReplicaHost } from "./host.ts";
 import { probePort } from "./port-probe.ts";
 
@@ -34,6 +36,8 @@ async function hasOwnNetwork(pid: number): Promise<boolean> {
 export class MachineHost implements ReplicaHost {
   readonly state: AgentState;
   readonly probe = probePort;
+  readonly readFootprint = readFootprint;
+  readonly readMemory = readMachineMemory;
   /** `%t` of the units. */
   readonly #directory: string;
   readonly #range: () => string;

@@ -43,6 +43,7 @@ import { Policies } from "./policies.ts";
 import { PortWatch } from "./port-watch.ts";
 import type { ProxyChecks } from "./proxy-checks.ts";
 import { ReplicaCheck } from "./replica-check.ts";
+import { SpareRoom } from "./spare-room.ts";
 
 export interface ReplicasOptions extends ServicesContext {
   readonly view: ServiceView;
@@ -71,6 +72,7 @@ type Hooks = Services["hooks"];
 /** The replicas on this machine: their files, their health, and the draining of their connections. */
 export class Replicas implements Hooks {
   readonly policies: Policies;
+  readonly room: SpareRoom;
   readonly #options: ReplicasOptions;
   readonly #installed: Record<UnitName, Installed>;
   readonly #logs: FailureLogs;
@@ -89,6 +91,7 @@ export class Replicas implements Hooks {
     this.#installed = options.host.state.replicas;
     this.#logs = new FailureLogs(options.manager);
     this.policies = new Policies(options);
+    this.room = new SpareRoom(options);
     this.#admission = new Admission(options);
     this.#ports = new PortWatch(options);
     // The agent repeats a drain that the previous fleetd did not finish, if it is still due.
@@ -161,6 +164,7 @@ export class Replicas implements Hooks {
     if (view.fleet.unit(name)?.requirements.volumes !== undefined) await this.#options.saveLastState?.();
     let replica = this.#installed[name];
     if (replica?.hash !== hash) {
+      await this.#patiently(name, "room", async () => this.room.admit(name, revision), signal);
       if (this.#prepared.get(name)?.hash !== hash) await this.prepare(unit, signal);
       // Recorded first: after a crash, half of the files must not pass for those of the earlier revision.
       delete this.#installed[name];
@@ -215,6 +219,7 @@ export class Replicas implements Hooks {
     const { host, logger } = this.#options;
     const replica = this.#installed[name];
     if (status === undefined) {
+      this.room.noteRemoval(name);
       if (!this.#prepared.delete(name) && replica === undefined) return;
       delete this.#installed[name];
       this.#logs.noteRemoval(name);
@@ -225,6 +230,7 @@ export class Replicas implements Hooks {
       const note = replica.runtime.compose === undefined || replica.runtime.isJob ? noteStatus : noteComposeStatus;
       this.#set(name, replica, note(replica.readiness, status, this.#options.clock.wallMs()));
       this.#ports.noteStatus(name, replica, status);
+      this.room.noteStatus(replica, status);
       if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
       this.#checked.get(replica)?.raise();
       if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
@@ -257,6 +263,7 @@ export class Replicas implements Hooks {
       end: isCurrent ? report.end : undefined,
       autoPort,
       openPorts,
+      memoryBytes: this.room.readReport(replica),
       unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
     };
   }
@@ -270,7 +277,7 @@ export class Replicas implements Hooks {
     return lines.length > 0 ? lines : this.#logs.kept(name, project);
   }
 
-  /** Repeats an action while a key, etcd or the admission is missing, which is no failure of the revision. */
+  /** Repeats an action while a key, etcd, the admission or memory is missing, which is no failure of the revision. */
   async #patiently<T>(name: UnitName, what: string, action: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const { agent, clock } = this.#options;
     try {

@@ -37,6 +37,8 @@ interface Boot {
   readonly fences: SimFences;
 }
 
+const MACHINE_BYTES = 4 * 2 ** 30;
+
 /** `unready` never listens, and `unpullable` has no image. See `FakeUnitManager` for the others. */
 export type Behaviour = "run" | "slow" | "fail" | "restart" | "hang" | "reject" | "unready" | "unpullable";
 
@@ -150,6 +152,8 @@ export class SimServices implements AsyncDisposable {
   readonly outcomes = new Map<number, Outcomes>();
   /** The number of connections that each replica has past the proxy. */
   directConnections = 0;
+  /** The memory that each replica uses. A machine has 4 GiB. */
+  replicaBytes = 2 ** 20;
   /** How far the wall clock of a machine's controller is ahead. */
   readonly skewsMs = new Map<SimMachine, number>();
   /** Whether replicas with the behaviour `unready` have finished their slow start. */
@@ -288,6 +292,11 @@ export class SimServices implements AsyncDisposable {
           path.includes("/.units/"),
         ),
       readOpenPorts: async () => new Set(),
+      readFootprint: () => ({ usedBytes: this.replicaBytes, peakBytes: this.replicaBytes }),
+      readMemory: () => {
+        const running = Object.keys(state.replicas).filter((unit) => machine.manager.pid(unit) !== undefined);
+        return { totalBytes: MACHINE_BYTES, availableBytes: MACHINE_BYTES - running.length * this.replicaBytes };
+      },
       countSockets: () => 0,
       hasUdpListener: async () => false,
       countConnections: async () => this.directConnections,
@@ -369,6 +378,7 @@ export class SimServices implements AsyncDisposable {
           sync.run(signal),
           proxyChecks.run(signal),
           health.run(signal),
+          replicas.room.run(signal),
           disk && volumes.run(disk, signal),
           hasEngine && withKeys(control),
           hasEngine && withKeys(() => whileElected(context, signal, leadProjects, "projects")),

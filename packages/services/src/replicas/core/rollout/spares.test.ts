@@ -24,6 +24,15 @@ it("does not fail a deploy whose spares wait for longer than the timeout", () =>
   expect(stepService(seen, { idleMs: 300_000, readyMs: 300_000 }).record?.phase).toBe("deploying");
 });
 
+const UNDECLARED: Partial<SimService> = { network: "bridge", ports: [], surge: true };
+
+const measure = (cluster: TestCluster) => cluster.report("web@1.service", { memoryBytes: 2 ** 20 });
+
+function startCanary(cluster: TestCluster, openPorts: number[]): void {
+  const { options } = propose({ ...UNDECLARED, version: 2 });
+  cluster.startUnit("web@0.service", options).report("web@0.service", { openPorts });
+}
+
 it.for<[string, Partial<SimService>, (cluster: TestCluster) => unknown, number]>([
   ["three machines", {}, () => {}, 2],
   ["one machine", {}, (cluster) => cluster.loseMachine("m2").loseMachine("m3"), 0],
@@ -33,6 +42,25 @@ it.for<[string, Partial<SimService>, (cluster: TestCluster) => unknown, number]>
     (cluster) => cluster.loseMachine("m2").loseMachine("m3"),
     2,
   ],
+  [
+    "one machine whose old replicas have been measured",
+    {},
+    (cluster) => measure(cluster.loseMachine("m2").loseMachine("m3")),
+    2,
+  ],
+  [
+    "a second machine with 0.6.0, which would start a spare without checking its memory",
+    {},
+    (cluster) => measure(cluster.loseMachine("m3").setMachine("m2", { version: "0.6.0" })),
+    1,
+  ],
+  [
+    "a container that listens on a port which it does not declare",
+    UNDECLARED,
+    (cluster) => startCanary(cluster, [80]),
+    2,
+  ],
+  ["a container that listens on no port", UNDECLARED, (cluster) => startCanary(cluster, []), 0],
   ["a machine with 0.4.0", {}, (cluster) => cluster.setMachine("m3", { version: "0.4.0" }), 0],
   ["two replicas", { replicas: 2 }, () => {}, 1],
   ["Parallelism=1", { parallelism: 1 }, () => {}, 0],
@@ -64,4 +92,24 @@ it("sends no traffic to spares before the revision is proven, and keeps three re
   await sim.fleet.run(20_000);
   expect(seen.filter((serving) => serving.length < 3)).toEqual([]);
   expect([seen.some((serving) => serving.endsWith("45")), listServing()]).toEqual([true, "123"]);
+});
+
+it.for([
+  [10, 6],
+  [600, 5],
+  [900, 4],
+])("runs replicas of %d MiB on a single server with 4 GiB, at most %d at a time", async ([mebibytes = 0, count]) => {
+  await using sim = new SimServices(1);
+  sim.replicaBytes = mebibytes * 2 ** 20;
+  await sim.fleet.until("the machine is registered", () => sim.view.fleet.machines().length === 1);
+  await sim.complete({ version: 1 });
+  const listRunning = () => [0, 1, 2, 3, 4, 5].filter((i) => sim.fleet.machines[0]?.manager.pid(`web@${i}.service`));
+  const [running, serving]: [number[], number[]] = [[], []];
+  sim.onTable = () => {
+    running.push(listRunning().length);
+    serving.push(sim.serving().length);
+  };
+  await sim.complete({ version: 2 });
+  await sim.fleet.run(5_000);
+  expect([Math.max(...running), Math.min(...serving), listRunning()]).toEqual([count, 3, [1, 2, 3]]);
 });
