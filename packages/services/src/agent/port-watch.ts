@@ -8,9 +8,9 @@ import type { Installed, ReplicaHost } from "./host.ts";
 const [INTERVAL_MS_MIN, INTERVAL_MS_MAX] = [100, 2_000];
 /**
  * Reading the ports makes the kernel walk the connections of the whole machine, so that happens when the replica's number of sockets has changed. A port
- * that opens while another socket closes is found after at most a quarter of the replica's age, or this time.
+ * that opens while another socket closes is found after a quarter of the replica's age, within these limits.
  */
-const FULL_LOOK_MS = 60_000;
+const [FULL_LOOK_MS_MIN, FULL_LOOK_MS_MAX] = [1_000, 60_000];
 
 interface Options extends Pick<ServicesContext, "agent" | "clock" | "loops" | "signal"> {
   readonly host: ReplicaHost;
@@ -55,13 +55,14 @@ export class PortWatch {
   async #watch(name: UnitName, replica: Installed, pid: number): Promise<void> {
     const { host, clock, loops, signal } = this.#options;
     const [startMs, end] = [clock.monotonicMs(), new AbortController()];
-    let last = { sockets: 0, atMs: startMs };
+    let last = { sockets: 0, atMs: Number.NEGATIVE_INFINITY };
     const round = async () => {
       if (signal.aborted || host.state.replicas[name] !== replica || this.#pids.get(replica) !== pid) end.abort();
       if (end.signal.aborted) return 0;
       const now = { sockets: host.countSockets(pid), atMs: clock.monotonicMs() };
       const ageMs = now.atMs - startMs;
-      if (now.sockets !== last.sockets || now.atMs - last.atMs >= Math.min(ageMs / 4, FULL_LOOK_MS)) {
+      const fullLookMs = Math.min(Math.max(ageMs / 4, FULL_LOOK_MS_MIN), FULL_LOOK_MS_MAX);
+      if (now.sockets !== last.sockets || now.atMs - last.atMs >= fullLookMs) {
         last = now;
         await this.look(name, replica);
       }
