@@ -38,6 +38,8 @@ export class ReplicaCheck {
   #count = 0;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #isLeftToProxy = false;
+  /** Whether the replica is a spare that has passed its last check, but may not become ready yet. */
+  #isWaiting = false;
 
   constructor(options: ReplicaCheckOptions, name: UnitName, replica: Installed) {
     this.#options = options;
@@ -78,6 +80,8 @@ export class ReplicaCheck {
       this.#checkedMs = clock.monotonicMs();
       return LOOK_MS;
     }
+    if (this.#isWaiting && explainWaitingSpare(view, this.#name) === undefined)
+      this.#checkedMs = Number.NEGATIVE_INFINITY;
     // A restart or a changed setting shortens a long interval.
     const calculateLeftMs = () => {
       const progress = { count: this.#count - 1, hasPath: replica.runtime.healthPath !== undefined };
@@ -97,11 +101,13 @@ export class ReplicaCheck {
         : await probeReplica(this.#options, name, replica, this.#port, timeoutMs);
     const problem = replica.readiness.end === "completed" ? undefined : found;
     this.#count++;
-    // Services that wait for this one connect as soon as it is ready.
-    if (problem === undefined && !isReady(replica.readiness)) await ports.look(name, replica);
-    if (!this.isNeeded || invocationId !== replica.readiness.invocationId) return;
     const isFirstPass = problem === undefined && !isInService(replica.readiness);
     const healthReason = isFirstPass ? explainWaitingSpare(view, name) : undefined;
+    // Services that wait for this one connect as soon as it is ready.
+    if (problem === undefined && healthReason === undefined && !isReady(replica.readiness))
+      await ports.look(name, replica);
+    if (!this.isNeeded || invocationId !== replica.readiness.invocationId) return;
+    this.#isWaiting = healthReason !== undefined;
     if (healthReason !== undefined) setReadiness({ ...replica.readiness, healthReason, isUnresponsive: false });
     else setReadiness(noteCheck(replica.readiness, problem, clock.wallMs(), retries));
     if (replica.unrouted !== undefined) await this.#route();

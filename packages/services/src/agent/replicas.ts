@@ -33,6 +33,7 @@ import {
 } from "../replicas/core/health/readiness.ts";
 import { isReady, reportHealth } from "../replicas/core/health/report.ts";
 import { mayRepair } from "../replicas/core/repair/policy.ts";
+import { explainWaitingSpare } from "../replicas/core/rollout/spares.ts";
 import { secretFiles } from "../secrets/core/secret-files.ts";
 import { Admission } from "./admission.ts";
 import { listPreloaded, listStandIns } from "./extra-units.ts";
@@ -166,6 +167,8 @@ export class Replicas implements Hooks {
     if (replica?.hash !== hash) {
       await this.#patiently(name, "room", async () => this.room.admit(name, revision), signal);
       if (this.#prepared.get(name)?.hash !== hash) await this.prepare(unit, signal);
+      // Runs journalctl during the following steps, since they are part of the replica's pause.
+      const noted = this.#logs.noteStart(name);
       // Recorded first: after a crash, half of the files must not pass for those of the earlier revision.
       delete this.#installed[name];
       if (replica !== undefined) await sync();
@@ -175,7 +178,7 @@ export class Replicas implements Hooks {
       await host.install(name, address, this.#prepared.get(name)?.files ?? [], record && listOwnNames(record, index));
       const info = { hash, runtime, revision, layer, awaitedPorts, loopbackPorts };
       replica = { ...address, ...info, hasLayerLimit: true, readiness: STOPPED };
-      await this.#logs.noteStart(name);
+      await noted;
     }
     this.#prepared.delete(name);
     const status = await manager.status(name);
@@ -334,7 +337,7 @@ export class Replicas implements Hooks {
 
   /** Checks a replica while it is up. */
   async #check(name: UnitName, replica: Installed): Promise<void> {
-    const { loops, proxyChecks } = this.#options;
+    const { view, registry, loops, proxyChecks } = this.#options;
     const setReadiness = (readiness: Readiness) => this.#set(name, replica, readiness);
     const check = new ReplicaCheck({ ...this.#options, ports: this.#ports, setReadiness }, name, replica);
     const [statuses, end] = [new Trigger(), new AbortController()];
@@ -346,8 +349,11 @@ export class Replicas implements Hooks {
       end.abort();
       return 0;
     };
+    // A spare becomes ready as soon as its revision is proven, so that all replacements begin together.
+    const ofSpare = explainWaitingSpare(view, name) === undefined ? [] : [registry];
+    const wakeOn = [statuses, proxyChecks.changes, ...ofSpare];
     // The timeout of a check can be five minutes.
-    const options = { name: `health check of ${name}`, wakeOn: [statuses, proxyChecks.changes], hangMs: 900_000 };
+    const options = { name: `health check of ${name}`, wakeOn, hangMs: 900_000 };
     await loops.run({ ...options, round }, end.signal);
   }
 

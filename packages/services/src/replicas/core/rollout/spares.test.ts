@@ -94,6 +94,26 @@ it("sends no traffic to spares before the revision is proven, and keeps three re
   expect([seen.some((serving) => serving.endsWith("45")), listServing()]).toEqual([true, "123"]);
 });
 
+it("lets spares serve as soon as the revision is proven, without waiting for their next check", async () => {
+  await using sim = new SimServices(1);
+  await sim.fleet.until("the machine is registered", () => sim.view.fleet.machines().length === 1);
+  await sim.complete({ version: 1 });
+  await sim.fleet.drive(sim.deploy([{ version: 2 }]));
+  let provenMs = Number.NaN;
+  using _ = sim.fleet.registry.subscribe(() => {
+    if (Number.isNaN(provenMs) && sim.view.get("service", "web")?.proven === 2)
+      provenMs = sim.fleet.clock.monotonicMs();
+  });
+  const delaysMs = new Map<string, number>();
+  sim.onProbe = (unit) => {
+    if (!Number.isNaN(provenMs)) delaysMs.getOrInsert(unit, sim.fleet.clock.monotonicMs() - provenMs);
+    return undefined;
+  };
+  await sim.fleet.run(20_000);
+  expect(delaysMs.get("web@4.service")).toBeLessThan(20);
+  expect(delaysMs.get("web@5.service")).toBeLessThan(20);
+});
+
 it.for([
   [10, 6],
   [600, 5],
