@@ -1,18 +1,21 @@
 import { readdirSync } from "node:fs";
 import { readKernelFile } from "@keelson/host/proc";
 import type { UnitName } from "@keelson/types";
-import { findGroup, readUsage } from "../monitoring/history/core/control-group.ts";
 import type { Footprint } from "../replicas/core/rollout/room.ts";
 
 /** Measures a unit by its control group. Returns undefined if it has none of its own. `root` contains /proc and /sys. */
 export function readFootprint(unit: UnitName, pid: number, root = ""): Footprint | undefined {
-  const path = findGroup(readKernelFile(`${root}/proc/${pid}/cgroup`), unit);
-  if (path === undefined) return undefined;
-  const group = `${root}/sys/fs/cgroup${path}`;
-  const { memoryBytes, cacheBytes = 0, peakBytes = 0 } = readUsage((name) => readKernelFile(`${group}/${name}`));
-  if (memoryBytes === undefined) return sumProcesses(listProcesses(group), root);
-  const swappedBytes = Number(readKernelFile(`${group}/memory.swap.current`));
-  return { usedBytes: memoryBytes, peakBytes: Math.max(memoryBytes + swappedBytes, peakBytes - cacheBytes) };
+  const names = /^0::(.*)$/m.exec(readKernelFile(`${root}/proc/${pid}/cgroup`))?.[1]?.split("/") ?? [];
+  if (!names.includes(unit)) return undefined;
+  const group = `${root}/sys/fs/cgroup${names.slice(0, names.indexOf(unit) + 1).join("/")}`;
+  const read = (name: string) => readKernelFile(`${group}/memory.${name}`);
+  const currentBytes = Number(read("current"));
+  if (currentBytes === 0) return sumProcesses(listProcesses(group), root);
+  const cacheBytes = Number(/^inactive_file (\d+)/m.exec(read("stat"))?.[1] ?? 0);
+  // The kernel updates the statistics late, so the cache may seem larger than the whole.
+  const usedBytes = cacheBytes < currentBytes ? currentBytes - cacheBytes : currentBytes;
+  const peakBytes = Math.max(usedBytes + Number(read("swap.current")), Number(read("peak")) - cacheBytes);
+  return { usedBytes, peakBytes };
 }
 
 /** Serves kernels without the memory controller. Shared pages count once for each process, so the sum errs on the large side. */

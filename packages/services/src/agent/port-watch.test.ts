@@ -3,7 +3,7 @@ import { SimClock } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import type { UnitStatus } from "@keelson/unit";
 import { expect, it } from "vitest";
-import type { Installed, ReplicaHost } from "./host.ts";
+import type { Installed } from "./host.ts";
 import { PortWatch } from "./port-watch.ts";
 
 type Options = ConstructorParameters<typeof PortWatch>[0];
@@ -13,7 +13,7 @@ function startWatch() {
   const [clock, stop] = [new SimClock(), new AbortController()];
   const replica = { runtime: { network: "bridge" } } as Installed;
   const container = { sockets: 0, ports: [] as number[], reads: 0 };
-  const host: Pick<ReplicaHost, "state" | "countSockets" | "hasUdpListener" | "readOpenPorts"> = {
+  const host: Options["host"] = {
     state: { bootId: "1", runs: {}, subnets: {}, replicas: { "web@1.service": replica } },
     countSockets: () => container.sockets,
     hasUdpListener: async () => false,
@@ -22,9 +22,9 @@ function startWatch() {
       return new Set(container.ports);
     },
   };
-  const agent: Pick<Options["agent"], "republish"> = { republish() {} };
+  const agent = { republish() {} };
   const loops = new Loops(clock, silentLogger);
-  const watch = new PortWatch({ agent, clock, loops, host, signal: stop.signal, async sync() {} } as Options);
+  const watch = new PortWatch({ agent, clock, loops, host, signal: stop.signal, async sync() {} });
   watch.noteStatus("web@1.service", replica, { mainPid: 7 } as UnitStatus);
   return { clock, replica, container, [Symbol.dispose]: () => stop.abort() };
 }

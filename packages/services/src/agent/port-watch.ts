@@ -12,8 +12,9 @@ const [INTERVAL_MS_MIN, INTERVAL_MS_MAX] = [100, 2_000];
  */
 const [FULL_LOOK_MS_MIN, FULL_LOOK_MS_MAX] = [1_000, 60_000];
 
-interface Options extends Pick<ServicesContext, "agent" | "clock" | "loops" | "signal"> {
-  readonly host: ReplicaHost;
+interface Options extends Pick<ServicesContext, "clock" | "loops" | "signal"> {
+  readonly agent: Pick<ServicesContext["agent"], "republish">;
+  readonly host: Pick<ReplicaHost, "state" | "countSockets" | "hasUdpListener" | "readOpenPorts">;
   /** See `ProxySync.sync`. */
   readonly sync: () => Promise<void>;
 }
