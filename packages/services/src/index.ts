@@ -23,6 +23,8 @@ import {
   whileElected,
 } from "@keelson/service-records";
 import { explainUnreadable, ServiceView } from "@keelson/service-records/core";
+import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { memoize } from "@keelson/types";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { HealthWatch } from "./agent/health-watch.ts";
 import { LastStateWriter } from "./agent/last-state.ts";
@@ -192,15 +194,16 @@ function logUnreadable(parts: Parts, signal: AbortSignal): Promise<void> {
   });
 }
 
+const listProjects = memoize(
+  (services: ReadonlyMap<string, ServiceRecord>) =>
+    new Set(services.values().map(({ wanted }) => wanted.runtime.project)),
+);
+
 /** Frees what this machine still has for services that were destroyed. */
 function pruneHost(parts: Parts, host: MachineHost, signal: AbortSignal): Promise<void> {
   const { view, agent } = parts;
   return reconcileLoop(parts, "cleanup after destroyed services", signal, async () => {
-    const projects = view
-      .all("service")
-      .values()
-      .map(({ wanted }) => wanted.runtime.project);
-    if (agent.isReady) await host.prune(new Set(projects), view.fleet.serviceEntries("service"));
+    if (agent.isReady) await host.prune(listProjects(view.all("service")), view.fleet.serviceEntries("service"));
     return 10_000;
   });
 }

@@ -71,6 +71,8 @@ export class RegistryView {
   readonly #unitNames = new SortedKeys();
   readonly #serviceVersions = new Map<string, number>();
   readonly #listeners = new Set<(change: ViewChange) => void>();
+  /** The results of {@link listOutdated}, until a machine or an engine changes. */
+  readonly #outdated = new Map<Feature, readonly MachineId[]>();
 
   constructor(keys: Keys) {
     this.#keys = keys;
@@ -286,6 +288,10 @@ export class RegistryView {
 
   /** Returns the machines that keep a feature from being used. Offline machines count, because they may return at any moment. */
   listOutdated(feature: Feature): MachineId[] {
+    return [...this.#outdated.getOrInsertComputed(feature, () => this.#findOutdated(feature))];
+  }
+
+  #findOutdated(feature: Feature): MachineId[] {
     const servers = [...this.engines(), ...this.serviceEntries("holder").keys()];
     const others =
       FEATURES[feature].on === "servers"
@@ -339,6 +345,7 @@ export class RegistryView {
     // The keys that are read next may lack some of these machines.
     for (const { record } of this.machines()) this.#names.set(record.id, this.nameOf(record.id));
     this.conditions.clear();
+    this.#outdated.clear();
     this.#announce({});
     for (const [kind, version] of this.#serviceVersions) this.#serviceVersions.set(kind, version + 1);
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
@@ -362,6 +369,7 @@ export class RegistryView {
     if (kind === "states" && name.startsWith(PERMIT_PREFIX))
       return this.#applyService("permit", `${name.slice(PERMIT_PREFIX.length)}/${leaf}`, entry);
     if (key.startsWith(this.#keys.engineElection)) {
+      this.#outdated.clear();
       if (entry === undefined) this.#engines.delete(key);
       else this.#engines.set(key, String(parseJsonObject(entry.value)?.["MachineID"]));
     }
@@ -390,6 +398,7 @@ export class RegistryView {
   #applyMachine(id: MachineId, entry: Entry | undefined): void {
     if (entry === undefined) this.#names.set(id, this.nameOf(id));
     this.#machines.set(id, entry);
+    this.#outdated.clear();
     const record = this.machine(id)?.record;
     if (record !== undefined) this.conditions.noteMachine(record);
   }
@@ -412,6 +421,7 @@ export class RegistryView {
     if (entry === undefined) entries.delete(name);
     else entries.set(name, entry);
     this.#serviceVersions.set(kind, this.serviceVersion(kind) + 1);
+    if (kind === "member" || kind === "holder") this.#outdated.clear();
     this.#announce({ record: { kind, name } });
     return kind === "cluster" && name === "migrating" ? "schedule" : "states";
   }

@@ -24,9 +24,10 @@ export function certificateContents(view: ServiceView): Map<string, string> {
 
 /** Returns the hosts that need a certificate by ACME. HTTP-01 proves no wildcard, address or local name. */
 export function acmeHosts(view: ServiceView): string[] {
+  const sources = sourcesOf(view);
   // The first host may wait for its deploy, and port 80 is closed until then.
-  if (listHostRules(view.listedServices()).length === 0) return [];
-  return [...sourcesOf(view)].flatMap(([host, source]) =>
+  if (sources.size === 0 || listHostRules(view.listedServices()).length === 0) return [];
+  return [...sources].flatMap(([host, source]) =>
     source === undefined && /^[^*]+\.(?!localhost$|\d+$)[^.]+$/.test(host) ? host : [],
   );
 }
