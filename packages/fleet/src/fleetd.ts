@@ -253,6 +253,7 @@ export class Fleetd {
       services,
       machine,
       standby,
+      hasEngine,
     });
     const parts = standby === undefined ? [agent.run(stop.signal), resumed] : [];
     parts.push(conditions.run(stop.signal));

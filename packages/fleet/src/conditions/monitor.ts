@@ -38,6 +38,8 @@ export interface MonitorOptions extends ConditionSources {
   };
   readonly machine: { readonly id: MachineId; readonly name?: string };
   readonly standby?: string;
+  /** Whether the machine can lead, and so records events. Default true. */
+  readonly hasEngine?: boolean;
   readonly loops: Loops;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -49,6 +51,9 @@ const REFRESH_MS = 1_500;
 const REWORD_MS = 60_000;
 /** Time after the registration in which the proxy starts and its checks run. */
 const SETTLE_MS = 20_000;
+/** A healthy worker assesses the services of the cluster at an interval of this time for each service, and at least once a minute. */
+const SERVICE_MS = 100;
+const ASSESS_MAX_MS = 60_000;
 
 const SHUTTING_DOWN = {
   type: "ShuttingDown",
@@ -68,6 +73,7 @@ export class ConditionMonitor {
   #own = new Set<string>();
   #published = { outline: "", text: formatReport([]), atMs: 0 };
   #outline = "";
+  #ofServices: { readonly findings: readonly Finding[]; readonly atMs: number } | undefined;
   #registeredMs: number | undefined;
   #isShuttingDown = false;
 
@@ -118,12 +124,16 @@ export class ConditionMonitor {
 
   /** Returns all conditions of the cluster, the problems first. */
   list(): HealthCondition[] {
-    const own = this.findOwn();
+    return this.#list(this.findOwn(), 0);
+  }
+
+  /** @param maxAgeMs age from which the findings about the cluster's services are not reused */
+  #list(own: readonly Finding[], maxAgeMs: number): HealthCondition[] {
     const { view } = this.#options.registry;
     const reported = [...view.conditions.reports].flatMap(([id, report]) =>
       id === this.#options.machine.id ? [] : report.map((one) => addSubject(one, id, view.nameOf(id))),
     );
-    const findings = [...markConsequences([...own, ...this.#findOthers()], reported), ...reported];
+    const findings = [...markConsequences([...own, ...this.#findOthers(maxAgeMs)], reported), ...reported];
     const conditions = this.#debouncer.update(findings, this.#options.clock.monotonicMs());
     const lingering = conditions
       .filter(({ machineId }) => machineId === this.#options.machine.id)
@@ -152,8 +162,8 @@ export class ConditionMonitor {
     );
   }
 
-  #findOthers(): Finding[] {
-    const { registry, machine, services, agent, standby, listMembers, isBooting } = this.#options;
+  #findOthers(maxAgeMs: number): Finding[] {
+    const { registry, machine, agent, standby, listMembers, isBooting } = this.#options;
     if (registry.revision === 0) return [];
     const absences =
       listMembers === undefined
@@ -164,21 +174,32 @@ export class ConditionMonitor {
         .filter(({ machineId, name }) => (machineId === undefined ? name !== machine.name : machineId !== machine.id))
         .map(describeAbsence),
       ...assessServerCount(listMembers?.() ?? []),
-      ...(services?.opened?.listClusterConditions?.() ?? []),
+      ...this.#assessServices(maxAgeMs),
     ];
     // Without etcd the view is out of date, and is no evidence of a new problem.
     const isCurrent = agent.problem === undefined || standby !== undefined;
     return isCurrent ? findings : findings.map((one) => ({ ...one, severity: "notice" }));
   }
 
+  #assessServices(maxAgeMs: number): readonly Finding[] {
+    const { services, clock } = this.#options;
+    const atMs = clock.monotonicMs();
+    if (this.#ofServices === undefined || atMs - this.#ofServices.atMs >= maxAgeMs)
+      this.#ofServices = { findings: [...(services?.opened?.listClusterConditions?.() ?? [])], atMs };
+    return this.#ofServices.findings;
+  }
+
   #round(): number {
-    const { registry, clock, logger, listMembers, agent } = this.#options;
+    const { registry, clock, logger, listMembers, agent, hasEngine = true } = this.#options;
     if (this.#registeredMs === undefined && agent.problem === undefined && registry.revision > 0) {
       this.#registeredMs = clock.monotonicMs();
       if (listMembers === undefined)
         this.#rollCall.recall().catch((error: unknown) => logger.warn("cannot read earlier events", { error }));
     }
-    this.#publish(this.list());
+    // A worker records no events, and publishes only its own findings. While it has none, nothing waits for its view of the other machines' services.
+    const own = this.findOwn();
+    const intervalMs = Math.min(ASSESS_MAX_MS, SERVICE_MS * registry.view.serviceEntries("service").size);
+    this.#publish(this.#list(own, hasEngine || own.length > 0 ? 0 : intervalMs));
     return ROUND_MS;
   }
 

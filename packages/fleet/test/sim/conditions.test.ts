@@ -1,5 +1,5 @@
 import { silentLogger } from "@keelson/types";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ConditionMonitor } from "../../src/conditions/monitor.ts";
 import { formatConditionMetrics } from "../../src/conditions/monitoring.ts";
 import type { Probe } from "../../src/conditions/probe.ts";
@@ -7,6 +7,7 @@ import type { MachineFinding } from "../../src/core/conditions.ts";
 import { EventRecorder } from "../../src/events/recorder.ts";
 import { readBatches } from "../../src/events/store.ts";
 import { Loops } from "../../src/loops.ts";
+import { Keys } from "../../src/registry/keys.ts";
 import { SimFleet, type SimMachine } from "../../src/testing/sim-fleet.ts";
 
 const FULL: MachineFinding = { type: "DiskPressure", severity: "problem", message: "full" };
@@ -118,4 +119,37 @@ it("reports a probe that hangs, starts it only once, and keeps running the other
   });
   faults.push(FULL);
   expect([(await listAfter(60)).sort(), runs]).toEqual([["m2 CheckFailing problem", "m2 DiskPressure problem"], 1]);
+});
+
+it.each([
+  ["a server", { hasEngine: true, count: 300, faults: [] }, 12],
+  ["a worker in a small cluster", { hasEngine: false, count: 40, faults: [] }, 12],
+  ["a worker with a fault", { hasEngine: false, count: 300, faults: [FULL] }, 12],
+  ["a healthy worker in a large cluster", { hasEngine: false, count: 300, faults: [] }, 2],
+])("%s assesses the services at its own interval, and for each request", async (_, setup, perMinute) => {
+  await using fleet = new SimFleet();
+  const { id, registry, agent } = fleet.add("m1");
+  await fleet.run(10_000);
+  for (let i = 0; i < setup.count; i++) {
+    const key = `${new Keys().prefix}services/service/s${i}`;
+    registry.view.apply(key, { key, value: "{}", createRevision: 1, modRevision: 1, lease: 0n });
+  }
+  const listClusterConditions = vi.fn<() => never[]>(() => []);
+  const monitor = new ConditionMonitor({
+    registry,
+    agent,
+    clock: fleet.clock,
+    logger: silentLogger,
+    loops: new Loops(fleet.clock, silentLogger),
+    machine: { id },
+    hasEngine: setup.hasEngine,
+    services: { opened: { listClusterConditions, listMachineConditions: () => setup.faults } },
+  });
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  void monitor.run(stop.signal);
+  await fleet.run(59_000);
+  expect(listClusterConditions).toHaveBeenCalledTimes(perMinute);
+  monitor.list();
+  expect(listClusterConditions).toHaveBeenCalledTimes(perMinute + 1);
 });
