@@ -16,9 +16,16 @@ const LATE_BUILTINS =
 export const builtins: Plugin = {
   name: "builtins",
   setup(bundler) {
-    bundler.onResolve({ filter: /^node:|^[a-z0-9_/]+$/ }, ({ path, kind }) =>
-      isBuiltin(path) ? { path, namespace: kind === "dynamic-import" ? "imported-builtin" : "builtin" } : undefined,
-    );
+    bundler.onResolve({ filter: /^node:|^[a-z0-9_/]+$/ }, ({ path, kind, namespace }) => {
+      if (!isBuiltin(path)) return undefined;
+      if (kind === "dynamic-import") return { path, namespace: "imported-builtin" };
+      const isShared = kind === "import-statement" && namespace !== "shared-builtin";
+      return { path, namespace: isShared ? "shared-builtin" : "builtin" };
+    });
+    // esbuild gives each file that imports CommonJS its own getters for all exports. Through this module, all files share one set.
+    bundler.onLoad({ filter: /.*/, namespace: "shared-builtin" }, ({ path }) => ({
+      contents: `export * from "${path}"; export { default } from "${path}";`,
+    }));
     // In a split bundle this becomes a file, and one made of CommonJS would have only a default export.
     bundler.onLoad({ filter: /.*/, namespace: "imported-builtin" }, ({ path }) => {
       const names = Object.keys(process.getBuiltinModule(path) as object).join(", ");
@@ -41,6 +48,29 @@ function withGetters(target: string, names: readonly string[], other: string): s
   const property = `{ enumerable: true, get: () => ${other}[name], set: (value) => { ${other}[name] = value; } }`;
   return `${list}.reduce((all, name) => Object.defineProperty(all, name, ${property}), ${target})`;
 }
+
+/**
+ * Keeps the named exports of a package that a split bundle imports dynamically. The chunk of a CommonJS package would have only a default export,
+ * so this puts an ES module in between.
+ */
+export const importedPackages: Plugin = {
+  name: "imported-packages",
+  setup(bundler) {
+    if (bundler.initialOptions.splitting !== true) return;
+    bundler.onResolve({ filter: /^[^./]/ }, ({ path, kind, resolveDir }) =>
+      kind === "dynamic-import" && !path.startsWith("@keelson/")
+        ? { path, namespace: "imported-package", pluginData: resolveDir }
+        : undefined,
+    );
+    bundler.onLoad({ filter: /.*/, namespace: "imported-package" }, async ({ path, pluginData }) => {
+      const resolveDir = pluginData as string;
+      const found = await bundler.resolve(path, { kind: "import-statement", resolveDir });
+      if (found.errors.length > 0) return { errors: found.errors };
+      const names = Object.keys((await import(found.path)) as object).filter((name) => name !== "module.exports");
+      return { contents: `export { ${names.join(", ")} } from "${path}";`, resolveDir };
+    });
+  },
+};
 
 /** Packages that take a tenth of a start. Servers need grpc-js only when they call others, and dbus-next needs xml2js only for introspection. */
 const LATE = /^(?:@grpc\/grpc-js|xml2js)$/;

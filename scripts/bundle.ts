@@ -1,19 +1,21 @@
 import { copyFile, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { build, type Metafile } from "esbuild";
-import { builtins, latePackages, textFiles, threads, withoutProtoLoader } from "./bundle-plugins.ts";
+import { builtins, importedPackages, latePackages, textFiles, threads, withoutProtoLoader } from "./bundle-plugins.ts";
+import { archiveChunks } from "./chunk-archive.ts";
 import { mendedUsing } from "./mend-using.ts";
 
 /**
  * Bundles the programs of one app for the image: `node scripts/bundle.ts apps/etcd` writes `dist/<name>.mjs` (and
  * `.mjs.map`, which is not in the image) for each entry of its package.json's `bin`. Native add-ons are copied to
  * `dist/prebuilds/<platform>-<arch>/`, where their loader looks for them. With `"bundleSplit": true` in package.json, modules that are
- * imported dynamically become files in `dist/chunks`, so that tools start faster. A second argument names another output folder, which gets no maps.
+ * imported dynamically become files in `dist/chunks`, so that a program loads only what it uses. With `"bundleSplit": "archive"`, they are
+ * in one file, `dist/chunks/<name>.chunks`, which a daemon keeps open across upgrades. A second argument names another output folder, which gets no maps.
  */
 const appDir = resolve(process.argv[2] ?? ".");
 const { bin, bundleSplit = false } = JSON.parse(await readFile(join(appDir, "package.json"), "utf8")) as {
   bin?: Record<string, string>;
-  bundleSplit?: boolean;
+  bundleSplit?: boolean | "archive";
 };
 if (bin === undefined) fail(`${appDir}/package.json has no "bin": name the programs to bundle there`);
 
@@ -50,31 +52,39 @@ const OPTIONS = {
   minifySyntax: true,
 } as const;
 
+const isArchived = bundleSplit === "archive";
 const outdir = resolve(process.argv[3] ?? join(appDir, "dist"));
 await rm(outdir, { recursive: true, force: true });
 for (const [name, entry] of Object.entries(bin)) {
   const result = await build({
     ...OPTIONS,
     absWorkingDir: appDir,
-    entryPoints: { [name]: entry },
+    entryPoints: { [isArchived ? `${name}-main` : name]: entry },
     outdir,
     outExtension: { ".js": ".mjs" },
-    splitting: bundleSplit,
-    // Programs share the folder, and a file can be in one Debian package only.
-    chunkNames: `chunks/${name}-[name]-[hash]`,
+    splitting: bundleSplit !== false,
+    // Programs share the folder, and a file can be in one Debian package only. Archived chunks appear to be next to the program and its add-ons.
+    chunkNames: `${isArchived ? "" : "chunks/"}${name}-[name]-[hash]`,
     // The names of chunks would depend on the paths in the maps, and so on the output folder.
     sourcemap: process.argv[3] === undefined && "external",
     legalComments: "eof",
     banner: { js: bannerOf(name) },
     // dbus-next's optional X11 address lookup.
     external: ["x11"],
-    plugins: [builtins, latePackages, withoutProtoLoader, textFiles, threads(OPTIONS), mendedUsing],
+    plugins: [builtins, importedPackages, latePackages, withoutProtoLoader, textFiles, threads(OPTIONS), mendedUsing],
     metafile: true,
     logLevel: "warning",
   });
-  for (const file of Object.keys(result.metafile.outputs)) await insertNodeVersion(resolve(appDir, file));
+  const files = Object.keys(result.metafile.outputs)
+    .filter((file) => file.endsWith(".mjs"))
+    .map((file) => resolve(appDir, file));
+  const versions = await Array.fromAsync(files, insertNodeVersion);
   await copyPrebuilds(result.metafile);
   const path = join(outdir, `${name}.mjs`);
+  if (isArchived) {
+    await archiveChunks(join(outdir, `chunks/${name}.chunks`), `${name}-main.mjs`, files);
+    await writeLoader(name, path, Math.max(...versions));
+  }
   await writeFile(`${path}.packages.json`, JSON.stringify(await packagesIn(result.metafile)));
   console.log(`${path}: ${Math.round((await stat(path)).size / 1024)} KiB`);
 }
@@ -93,12 +103,24 @@ async function packagesIn({ inputs }: Metafile): Promise<unknown[]> {
   });
 }
 
-/** Inserts the version of Node that a bundle needs into its banner. */
-async function insertNodeVersion(path: string): Promise<void> {
-  if (!path.endsWith(".mjs")) return;
+/** Writes the module that starts a program from its archive. */
+async function writeLoader(name: string, outfile: string, nodeVersion: number): Promise<void> {
+  await build({
+    ...OPTIONS,
+    entryPoints: [join(import.meta.dirname, "chunk-loader.ts")],
+    outfile,
+    define: { PROGRAM: JSON.stringify(name) },
+    banner: { js: `#!/usr/bin/env node\n${bannerOf(name).replaceAll("__NODE_VERSION", String(nodeVersion))}` },
+  });
+}
+
+/** Inserts the version of Node that a file needs into its banner, and returns that version. */
+async function insertNodeVersion(path: string): Promise<number> {
   const code = await readFile(path, "utf8");
   const needed = NEWER_NODES.filter(([, used]) => used.test(code)).map(([version]) => version);
-  await writeFile(path, code.replaceAll("__NODE_VERSION", String(Math.max(OLDEST_NODE, ...needed))));
+  const version = Math.max(OLDEST_NODE, ...needed);
+  await writeFile(path, code.replaceAll("__NODE_VERSION", String(version)));
+  return version;
 }
 
 /** Copies classic-level's binary for this platform (glibc) when the bundle holds its loader. */

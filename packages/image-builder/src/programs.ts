@@ -142,7 +142,9 @@ export async function readBundles(directory: string): Promise<Programs> {
       const file = join(directory, app, name);
       if (name.endsWith(".mjs")) {
         const packages = JSON.parse((await readOptional(`${file}.packages.json`)) ?? "[]") as NameAndVersion[];
-        bundles.push({ name: name.slice(0, -4), file, bytes: (await stat(file)).size, packages });
+        const program = name.slice(0, -4);
+        const archive = await stat(join(directory, app, `chunks/${program}.chunks`)).catch(ignoreMissing);
+        bundles.push({ name: program, file, bytes: (await stat(file)).size + (archive?.size ?? 0), packages });
       }
       if (name === "prebuilds" || name === "chunks") folders.push(file);
     }
@@ -168,6 +170,8 @@ async function sourceKey(repository: string, apps: readonly string[]): Promise<s
   for (const file of [
     "scripts/bundle.ts",
     "scripts/bundle-plugins.ts",
+    "scripts/chunk-archive.ts",
+    "scripts/chunk-loader.ts",
     "scripts/mend-using.ts",
     "pnpm-lock.yaml",
     "node_modules/node/bin/node",

@@ -139,7 +139,13 @@ describe.skipIf(problem !== undefined)("a built image", () => {
 
   it("does not contain the path of the clone", () => {
     const programs = join(output, "rootfs/usr/lib/keelson");
-    const found = spawnSync("grep", ["-rlF", "--include=*.mjs", `${REPOSITORY}/node_modules/`, programs]);
+    const found = spawnSync("grep", [
+      "-rlF",
+      "--include=*.mjs",
+      "--include=*.chunks",
+      `${REPOSITORY}/node_modules/`,
+      programs,
+    ]);
     expect([found.status, String(found.stdout)]).toEqual([1, ""]);
   });
 

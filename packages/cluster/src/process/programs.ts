@@ -14,6 +14,9 @@ export interface Programs {
 }
 
 const APPS = ["etcd", "fleetd"] as const;
+const BUNDLER = ["bundle", "bundle-plugins", "chunk-archive", "chunk-loader", "mend-using"].map(
+  (name) => `scripts/${name}.ts`,
+);
 /** Makes a program write its compile cache while it runs. Node does this only at exit, but machines are killed. */
 const FLUSH = 'setTimeout(() => require("node:module").flushCompileCache(), 2000).unref();\n';
 const FLUSH_FILE = "flush-compile-cache.cjs";
@@ -85,9 +88,7 @@ async function sourceHash(repository: string): Promise<string> {
       await fileLine(repository, `${tree}/package.json`),
       ...(await treeLines(repository, `${tree}/src`)),
     ]),
-    ...["pnpm-lock.yaml", "scripts/bundle.ts", "scripts/bundle-plugins.ts", "scripts/mend-using.ts"].map(
-      async (file) => [await fileLine(repository, file)],
-    ),
+    ...["pnpm-lock.yaml", ...BUNDLER].map(async (file) => [await fileLine(repository, file)]),
   ]);
   for (const line of lines.flat()) hash.update(line);
   return hash.update(process.version).digest("hex").slice(0, 16);
