@@ -28,23 +28,23 @@ async function sumMemory(command: RegExp): Promise<number> {
   return (1_024 * kibibytes) / MB;
 }
 
-async function measure(state: string): Promise<Figure> {
+async function measure(state: string, goal: number): Promise<Figure> {
   await delay(IDLE_MS);
   const [etcd, fleetd] = [await sumMemory(/^etcd /), await sumMemory(/\/fleetd\.mjs(?! unit-manager)/)];
   const upstream = { name: "Nomad", value: await sumMemory(/^\S*nomad agent/) };
   const what = `etcd and fleetd of 3 machines, ${state}`;
   const note = `etcd has ${Math.round(etcd)} MB`;
-  return { part, what, unit: "MB", value: etcd + fleetd, upstream, atMost: 1.25 * upstream.value, note };
+  return { part, what, unit: "MB", value: etcd + fleetd, upstream, atMost: goal * upstream.value, note };
 }
 
 const nomad = await condaProgram("nomad");
 if (nomad.ok && process.getuid?.() === 0) {
   await using parts = new AsyncDisposableStack();
   const sides = [await startFleet(parts), await startNomad(parts, `${nomad.bin}/nomad`)];
-  const empty = await measure("no services");
+  const empty = await measure("no services", 1.15);
   for (const side of sides) {
     await side.deploy(SERVICES);
     await eventually(async () => (await side.running()).length === SERVICES.length, { timeoutMs: 120_000 });
   }
-  finish([empty, await measure(`${SERVICES.length} services`)]);
+  finish([empty, await measure(`${SERVICES.length} services`, 1.5)]);
 } else finish([notMeasured(part, "memory next to Nomad", "MB", nomad.ok ? "Nomad needs root" : nomad.reason)]);

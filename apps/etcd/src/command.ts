@@ -1,5 +1,5 @@
 import { SERVER_VERSION } from "@keelson/etcd/version";
-import { shrinkHeapAtRest } from "@keelson/linux/heap-at-rest";
+import { compileOnlyHotCode, shrinkHeapAtRest } from "@keelson/linux/heap-at-rest";
 import { ServiceNotifier } from "@keelson/linux/notify";
 import { setProcessName } from "@keelson/linux/process-name";
 import { CoreError, formatErrorChain, type Logger } from "@keelson/types";
@@ -110,6 +110,7 @@ async function run(config: ProgramConfig, logger: Logger, onReady: OnReady, fail
   // Installed before the start: PID 1 of a container ignores signals without a handler.
   process.on("SIGTERM", () => stop("terminated"));
   process.on("SIGINT", () => stop("interrupt"));
+  compileOnlyHotCode();
   shrinkHeapAtRest();
   const { Etcd } = await import("@keelson/etcd");
   const { withInitialCluster } = await import("./discovery/initial-cluster.ts");

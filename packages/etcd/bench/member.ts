@@ -3,7 +3,9 @@ import { Etcd, type EtcdOptions } from "@keelson/etcd";
 
 // As the program does it.
 const heapAtRest = new URL("../../linux/src/heap-at-rest.ts", import.meta.url).href;
-((await import(heapAtRest)) as { shrinkHeapAtRest(): void }).shrinkHeapAtRest();
+const heap = (await import(heapAtRest)) as Record<"compileOnlyHotCode" | "shrinkHeapAtRest", () => void>;
+heap.compileOnlyHotCode();
+heap.shrinkHeapAtRest();
 const etcd = await Etcd.start(JSON.parse(process.argv[2] ?? "{}") as EtcdOptions);
 await etcd.ready;
 process.stdout.write(`ready ${etcd.clientUrls[0]}\n`);

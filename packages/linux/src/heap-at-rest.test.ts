@@ -4,8 +4,8 @@ import { RestDetector } from "./heap-at-rest.ts";
 const MB = 1024 * 1024;
 
 /** Looks at a process that uses the given processor time per second between two looks. Returns the looks at which the heap is to be collected. */
-function collections(looks: readonly (readonly [cpuMs: number, heapMb: number])[]): number[] {
-  const detector = new RestDetector(40 * MB);
+function collections(looks: readonly (readonly [cpuMs: number, heapMb: number])[], growthBytes?: number): number[] {
+  const detector = new RestDetector(40 * MB, growthBytes);
   let cpuMs = 0;
   return looks.flatMap(([ms, heapMb], i) => {
     cpuMs += 5 * ms;
@@ -42,4 +42,10 @@ it("collects again only when the heap has grown again", () => {
 
 it("does not collect while the process is busy", () => {
   expect(collections(Array.from({ length: 60 }, (_, i) => [150, 40 + 5 * i] as const))).toEqual([]);
+});
+
+it("collects a small amount of garbage only if the program asks for that", () => {
+  const looks = [40, 60, 45, 50].map((heapMb) => [5, heapMb] as const);
+  expect(collections(looks)).toEqual([]);
+  expect(collections(looks, 2 * MB)).toEqual([1]);
 });

@@ -21,3 +21,14 @@ it.each([
   expect((await process_.waitForExit()).code).toBe(0);
   expect(process_.output("stdout").includes("Memory reducer: started GC")).toBe(want);
 });
+
+it.each([
+  ["compiles a function after 40 calls by default", "default", "compiled"],
+  ["still interprets a function after 40 calls after compileOnlyHotCode", "delay", "interpreted"],
+])("V8 %s", { timeout: scaled(60_000) }, async (_title, argument, want) => {
+  const program = fileURLToPath(new URL("hot-code-program.ts", import.meta.url));
+  const flags = ["--allow-natives-syntax", "--no-baseline-batch-compilation", "--no-concurrent-sparkplug"];
+  await using process_ = startProcess(process.execPath, [...flags, program, argument], { name: "heap" });
+  expect((await process_.waitForExit()).code).toBe(0);
+  expect(process_.output("stdout").trim()).toBe(want);
+});
