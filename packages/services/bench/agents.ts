@@ -18,6 +18,7 @@ const SERVICES = 500;
 const AGENTS_PER_PROCESS = 75;
 const ROUNDS = 3;
 const REST_MS = 15_000;
+const WATCH_KB_MAX = 40;
 const TIMEOUT_MS = 1_200_000;
 const FLEETCTL = join(import.meta.dirname, "../../../bin/fleetctl");
 
@@ -93,6 +94,7 @@ async function measure(size: number): Promise<(readonly [what: string, unit: str
   await awaitTables({ replicas: 1, version: 0 });
   await deploy(work, others.slice(1), "--no-block");
   await deployWeb();
+  const first = await ask(agents, question);
   await delay(REST_MS);
   const before = await ask(agents, question);
   const times = await Array.fromAsync({ length: ROUNDS }, deployWeb);
@@ -106,6 +108,7 @@ async function measure(size: number): Promise<(readonly [what: string, unit: str
   const perSecond = (field: keyof Usage) => (1_000 * (end(field) - calm(field))) / REST_MS / size;
   return [
     ["deploy of 3 replicas, until all tables have it", "s", times.toSorted((a, b) => a - b)[ROUNDS >> 1] ?? 0],
+    ["an agent until all services run: CPU", "ms", first("cpuMs") / size],
     ["an agent in a deploy: CPU", "ms", perDeploy("cpuMs")],
     ["an agent in a deploy: watch traffic", "kB", perDeploy("watchBytes") / 1_000],
     ["an agent at rest: CPU", "%", perSecond("cpuMs") / 10],
@@ -119,6 +122,7 @@ async function measure(size: number): Promise<(readonly [what: string, unit: str
 const [few, many] = [await measure(FEW), await measure(MANY)];
 const figures = many.map(([what, unit, value], i): Figure => {
   const upstream = { name: `${MANY} agents next to ${FEW}`, value: few[i]?.[2] ?? 0 };
-  return { part: "agents", what, unit, value, upstream, atMost: i === 0 ? 2 * upstream.value : undefined };
+  const limits: Partial<Record<string, number>> = { s: 2 * upstream.value, kB: WATCH_KB_MAX };
+  return { part: "agents", what, unit, value, upstream, atMost: limits[unit] };
 });
 if (!saveFigures(figures)) process.stdout.write(renderFigures(figures));

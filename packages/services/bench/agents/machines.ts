@@ -29,6 +29,9 @@ export interface Question {
   readonly countsChecks?: boolean;
 }
 
+/** Many machines share this thread. While all of them load 500 services, they would miss their heartbeats and the answers to their pings. */
+const PATIENCE_MS = 600_000;
+
 const [endpoint = "", root = "", first, count] = process.argv.slice(2);
 const clock = new SystemClock();
 let watchBytes = 0;
@@ -48,15 +51,16 @@ async function startMachine(number: number) {
   const manager = new ListeningManager(clock, directory);
   const proxy = Object.assign(new DryProxy(1_024 + number), { runtimeDirectory: async () => directory });
   const fleetd = await Fleetd.start({
-    store: new CountingStore(new EtcdClient({ endpoints: [endpoint], requestTimeoutMs: 60_000 })),
+    store: new CountingStore(
+      new EtcdClient({ endpoints: [endpoint], requestTimeoutMs: 60_000, keepAliveTimeoutMs: PATIENCE_MS }),
+    ),
     manager,
     clock,
     logger: silentLogger,
     memory: new MemoryAgentMemory(`m${number}`),
     machine: { id: String(number).padStart(32, "0"), name: `m${number}`, metadata: { group: String(first) } },
     listen: number === 0 ? [`unix://${root}/fleet.sock`] : [],
-    // Many machines share this thread, and would miss their heartbeats while all of them load 500 services.
-    ttlMs: 600_000,
+    ttlMs: PATIENCE_MS,
     hasEngine: number === 0,
     recordsEvents: true,
     stateDirectory: directory,
