@@ -54,8 +54,6 @@ export async function startOurs(size: 1 | 3, root = ROOT): Promise<Subject> {
     };
     return startProcess(process.execPath, [join(root, "packages/etcd/bench/member.ts"), JSON.stringify(options)], {
       name: `our ${names[i]}`,
-      // As in etcd.service.
-      env: root === ROOT ? { ...process.env, MALLOC_ARENA_MAX: "1" } : process.env,
     });
   };
   const members = names.map((_, i) => start(i));

@@ -25,12 +25,6 @@ const LOG_BYTES_MAX = 1 << 20;
 const STOP_GRACE_MS = 10_000;
 const EXEC_TIMEOUT_MS = 30_000;
 
-/** The settings of glibc's allocator, as in etcd.service and fleetd.service. */
-const ALLOCATORS = {
-  etcd: { MALLOC_ARENA_MAX: "1" },
-  fleetd: { MALLOC_ARENA_MAX: "1", MALLOC_TRIM_THRESHOLD_: "131072" },
-} as const;
-
 /** Options of {@link ProcessMachine}. */
 export interface ProcessMachineOptions {
   readonly programs: Programs;
@@ -72,10 +66,12 @@ export class ProcessMachine implements Machine {
         cwd: layout.directory,
         logFile: join(layout.directory, `${name}.log`),
       });
+    // The same as in fleetd.service.
+    const allocator = { MALLOC_ARENA_MAX: "1", MALLOC_TRIM_THRESHOLD_: "131072" };
     this.#services = {
       units: service("units", unitManagerArgv(programs, layout)),
-      etcd: service("etcd", etcdArgv(programs, layout, all), ALLOCATORS.etcd),
-      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls), ALLOCATORS.fleetd),
+      etcd: service("etcd", etcdArgv(programs, layout, all)),
+      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls), allocator),
     };
   }
 
