@@ -13,6 +13,8 @@ export interface Incident extends Omit<Failure, "path"> {
   readonly target?: string;
   /** Set if its client left before a response. */
   readonly waitedMs?: number;
+  /** The part of its time that it spent in a queue of this proxy. */
+  readonly queuedMs?: number;
 }
 
 interface Entry {
@@ -27,11 +29,12 @@ interface Entry {
 export class FailureLog {
   readonly #services = new Map<string, Entry>();
 
-  add({ service, isEntry, slot, target, waitedMs, atMs, client }: Incident): void {
+  add({ service, isEntry, slot, target, waitedMs, queuedMs = 0, atMs, client }: Incident): void {
     if (waitedMs !== undefined && waitedMs < ABANDONED_MS) return;
     const create = () => ({ abandoned: 0, waitedMs: 0, failures: new Map(), abandonedBySlot: new Map() });
     const entry = this.#services.getOrInsertComputed(service, create);
-    if (waitedMs !== undefined && slot !== undefined)
+    // A replica is not to blame for the time before it got the request.
+    if (waitedMs !== undefined && slot !== undefined && waitedMs - queuedMs >= ABANDONED_MS)
       entry.abandonedBySlot.set(slot, this.countAbandoned(service, slot) + 1);
     if (!isEntry) return;
     entry.abandoned += Number(waitedMs !== undefined);

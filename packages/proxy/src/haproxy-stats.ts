@@ -1,4 +1,5 @@
 import { type Outcomes, sumOutcomes } from "./core/outcomes.ts";
+import { parseRefusals } from "./core/overload.ts";
 import { parseProbes } from "./core/probes.ts";
 import type { FailureLog, Incident } from "./failure-log.ts";
 import { type FailedCheck, type FailedChecks, type OutcomesBySlot, ProxyError, type Traffic } from "./port.ts";
@@ -38,11 +39,12 @@ function readOutcomes({ server, isHttp, count }: Row): Partial<Outcomes> {
   return { ...common, answered: count("hrsp_2xx") + count("hrsp_3xx") + refused, failed: count("hrsp_5xx") };
 }
 
-/** Sums the statistics of the backends on the callers' side, by service. The table of probes follows them. */
+/** Sums the statistics of the backends on the callers' side, by service. The table of probes and the refusals follow them. */
 export function parseTraffic(csv: string, log: FailureLog): Map<string, Traffic> {
   if (!csv.includes(",stot,")) throw new ProxyError("HAProxy has no statistics");
   const found = new Map<string, Traffic>();
   const probes = parseProbes(csv);
+  const refusals = parseRefusals(csv);
   for (const [service, own] of Map.groupBy(parseRows(csv), ({ backend }) => ENTRY.exec(backend)?.[1])) {
     if (service === undefined) continue;
     const http = own.filter(({ isHttp }) => isHttp);
@@ -50,7 +52,8 @@ export function parseTraffic(csv: string, log: FailureLog): Map<string, Traffic>
     const totalMs = http.reduce((sum, { count }) => sum + count("rtime") * count("stot"), 0);
     const latencyMs = requests === 0 ? undefined : totalMs / requests;
     const outcomes = sumOutcomes(own.map(readOutcomes));
-    found.set(service, { ...outcomes, ...log.read(service), latencyMs, probes: probes.get(service) });
+    const refused = own.reduce((sum, { backend }) => sum + (refusals.get(backend) ?? 0), 0);
+    found.set(service, { ...outcomes, ...log.read(service), latencyMs, refused, probes: probes.get(service) });
   }
   return found;
 }
@@ -74,8 +77,8 @@ const parseSlot = (server: string): number | undefined => (/^r\d+$/.test(server)
 
 /** Parses a line with `INCIDENT_FORMAT`. HAProxy also logs a request that it has retried with success, for which this returns undefined. */
 export function parseIncident(line: string): Incident | undefined {
-  const fields = /\[incident (\S+(?: \S+){8})\]/.exec(line)?.[1]?.split(" ") ?? [];
-  const [atMs, backend = "", server = "", state = "", status, tookMs, peer = "", client, target] = fields.map(
+  const fields = /\[incident (\S+(?: \S+){9})\]/.exec(line)?.[1]?.split(" ") ?? [];
+  const [atMs, backend = "", server = "", state = "", status, tookMs, peer = "", client, target, queuedMs] = fields.map(
     (field) => (field === "-" ? undefined : field),
   );
   const [entered, reached] = [ENTRY.exec(backend)?.[1], LOCAL.exec(backend)?.[1]];
@@ -92,6 +95,7 @@ export function parseIncident(line: string): Incident | undefined {
     client: client ?? peer,
     target,
     waitedMs: hasLeft ? Number(tookMs) : undefined,
+    queuedMs: Math.max(0, Number(queuedMs)),
   };
 }
 

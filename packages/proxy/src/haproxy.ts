@@ -11,6 +11,7 @@ import { COMMAND_BYTES_MAX, type ConfirmedCommand, diffCertificates } from "./co
 import { ALERTS, INCIDENTS, ingressPorts, WORKER_SOCKET } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
 import { MACHINE_SLOTS_FILE } from "./core/machine-checks.ts";
+import { REFUSALS_COMMAND } from "./core/overload.ts";
 import { PROBE_TABLE } from "./core/probes.ts";
 import { hasLocalReplica, PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
@@ -138,7 +139,10 @@ export class Haproxy implements Proxy {
   }
 
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {
-    const answers = await this.#ask(["show stat -1 2 -1", `show table ${PROBE_TABLE}`], WORKER_SOCKET);
+    const answers = await this.#ask(
+      ["show stat -1 2 -1", `show table ${PROBE_TABLE}`, REFUSALS_COMMAND],
+      WORKER_SOCKET,
+    );
     return parseTraffic(answers, this.#failures);
   }
 

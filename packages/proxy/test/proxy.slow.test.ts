@@ -19,6 +19,7 @@ import { describeHaproxyHolds, describeHolds } from "./holds.ts";
 import { describeHostRules } from "./host-rules.ts";
 import { embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
 import { describeLocalHop } from "./local-hop.ts";
+import { describeOverload } from "./overload.ts";
 import { ADDRESS, answers, ask, send, serviceOn, startReplica, tableOn } from "./traffic.ts";
 
 /** Starts replica 1 on the first machine and replica 2 on the second. */
@@ -208,6 +209,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
     describeHaproxyHolds(lab);
     describeHostRules(lab);
     describeLocalHop(lab);
+    describeOverload(lab);
 
     it("carries HTTP, any TCP port, and the names of replicas, for the projects that may call", async () => {
       const { m1, b } = await deploy(lab());

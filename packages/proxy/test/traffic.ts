@@ -3,6 +3,7 @@ import { hash } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestOptions, request, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished } from "vitest";
 import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
@@ -13,12 +14,15 @@ export const ADDRESS = "240.1.1.0";
 /** Marks the requests of the running test. One that an earlier test has abandoned can reach a replica much later, when a proxy retries it. */
 export const markTest = (): string => hash("sha256", expect.getState().currentTestName ?? "").slice(0, 8);
 
-/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. */
+/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. `stall` makes all requests wait. */
 export async function startReplica(machine: LabMachine, name: string, port = 0) {
   const [held, seen, sockets] = [[] as ServerResponse[], [] as IncomingMessage[], new Set<Socket>()];
   const state = { healthStatus: 200, checks: 0, connections: 0 };
   const ownMark = markTest();
-  const http = createServer((incoming, response) => {
+  let turn = Promise.withResolvers<void>();
+  turn.resolve();
+  const http = createServer(async (incoming, response) => {
+    await turn.promise;
     if ((incoming.headers["x-test"] ?? ownMark) !== ownMark) return void response.end(name);
     if (incoming.url === "/up") state.checks++;
     if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
@@ -45,7 +49,11 @@ export async function startReplica(machine: LabMachine, name: string, port = 0) 
     for (const socket of sockets) socket.destroy();
   };
   onTestFinished(stop);
-  return { machine, port: (server.address() as AddressInfo).port, held, seen, state, stop };
+  const stall = () => {
+    turn = Promise.withResolvers();
+  };
+  const resume = () => turn.resolve();
+  return { machine, port: (server.address() as AddressInfo).port, held, seen, state, stop, stall, resume };
 }
 export type Replica = Awaited<ReturnType<typeof startReplica>>;
 
@@ -92,7 +100,7 @@ export function tableOn(
 }
 
 /** Returns the body of a response with status 200, else the status or `closed`. */
-export async function send(socket: Socket | Promise<Socket>, options: RequestOptions = {}): Promise<string> {
+export async function send(socket: Duplex | Promise<Duplex>, options: RequestOptions = {}): Promise<string> {
   const mark = markTest();
   try {
     const connection = await socket;

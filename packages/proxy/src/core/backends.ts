@@ -1,6 +1,7 @@
 import { ONWARD_SETTING } from "./fallbacks.ts";
 import { formatLimit, formatQueue } from "./limits.ts";
 import { listLocalHopSettings, mayHopLocally } from "./local-hop.ts";
+import { CALLER_SETTINGS, listPeerLimits, listReplicaLimits, PEER_OPTION } from "./overload.ts";
 import { listProbeSettings } from "./probes.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { formatMachineChoice, listReplicaChoice } from "./sticky.ts";
@@ -40,7 +41,9 @@ export interface Server {
 }
 
 /** Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. */
-const HTTP_SETTINGS = ["mode http", "option http-no-delay", "http-reuse always"];
+const HTTP_SETTINGS = ["mode http", "option http-no-delay", "balance leastconn"];
+/** Clients of gRPC share no connection, because HAProxy stops reading all streams of a connection while one of them has a slow reader. */
+const REUSE = { http: "http-reuse always", grpc: "http-reuse safe" };
 /** HAProxy would answer a client that has left with status 400, and count these bytes as the replica's. */
 const NO_FAREWELL = "errorfile 400 /dev/null";
 /**
@@ -105,12 +108,17 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           afterChange: `fleet-balance ${kind}-${own}`,
         };
       });
+    const isGrpc = formatProtocol(service, route.id) !== "";
     const mode = [
-      ...(isHttp(route.id) ? [...HTTP_SETTINGS, NO_FAREWELL] : [TCP_SETTING]),
+      ...(isHttp(route.id) ? [...HTTP_SETTINGS, isGrpc ? REUSE.grpc : REUSE.http, NO_FAREWELL] : [TCP_SETTING]),
       formatLimit(isHttp(route.id)),
     ];
     const entry = isHttp(route.id) ? [...mode, ...listProbeSettings(service)] : mode;
     const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+    // The requests of gRPC share their connections, and a TCP connection cannot use an earlier one.
+    const isPaced = isHttp(route.id) && !isGrpc;
+    const [pacing, limit] = isPaced ? [listPeerLimits(directory), PEER_OPTION] : [[], ""];
+    const limits = listReplicaLimits(service, route.id, directory);
     const choose = (kind: "to" | "get") =>
       service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
     return [
@@ -122,24 +130,26 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       },
       {
         name: `at-${own}`,
-        settings: [...mode, ...localSettings(service, route, "at"), "option allbackups", ONWARD_SETTING],
+        settings: [...mode, ...limits, ...localSettings(service, route, "at"), "option allbackups", ONWARD_SETTING],
         servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
       },
       {
         name: `to-${own}`,
-        settings: [...entry, ...choose("to")],
-        servers: peers("to", route.id === "all" ? "port" : "zero"),
+        settings: [...entry, ...pacing, ...choose("to")],
+        servers: peers("to", route.id === "all" ? "port" : "zero", limit),
       },
       ...(isHttp(route.id)
         ? [
             {
               name: `get-${own}`,
-              settings: [...entry, ...retries, ...choose("get")],
-              servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION}`),
+              settings: [...entry, ...pacing, ...retries, ...choose("get")],
+              servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION} ${limit}`),
             },
           ]
         : []),
-      ...(isHttp(route.id) && mayHopLocally(service) ? [defineLocalHop(service, route, directory, entry)] : []),
+      ...(isHttp(route.id) && mayHopLocally(service)
+        ? [defineLocalHop(service, route, directory, [...entry, ...limits])]
+        : []),
     ];
   });
 }
@@ -169,7 +179,7 @@ function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind):
     ...(kind === "open" || timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs
       ? []
       : [`timeout check ${formatTime(timeoutMs)}`]),
-    ...(isHttp(id) ? FINAL_STATUS_SETTINGS : []),
+    ...(isHttp(id) ? [...CALLER_SETTINGS, ...FINAL_STATUS_SETTINGS] : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
     ...(kind === "at" && id === "h0" && healthPath !== undefined ? check : []),
     ...(service.isSticky === true && id === "h0" ? listReplicaChoice(service.name) : []),

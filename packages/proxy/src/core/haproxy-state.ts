@@ -13,6 +13,7 @@ import {
   MACHINE_SLOTS_FILE,
   type MachineSlots,
 } from "./machine-checks.ts";
+import { WATCHED_MAP } from "./overload.ts";
 import { checkTable } from "./syntax.ts";
 import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
@@ -43,7 +44,12 @@ export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, p
     ],
     machines,
     maps: mapsOf(table, keys),
-    fixedFiles: { "proxy.pem": keys.own, "trusted.pem": keys.trusted, ...listRuleFiles(table.ingress, directory) },
+    fixedFiles: {
+      "proxy.pem": keys.own,
+      "trusted.pem": keys.trusted,
+      [WATCHED_MAP]: "",
+      ...listRuleFiles(table.ingress, directory),
+    },
     certificates: listCertificates(keys),
   };
 }

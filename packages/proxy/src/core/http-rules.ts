@@ -34,10 +34,11 @@ export const LOG_FORMAT =
 const printable = (variable: string, bytes: number) => `%[var(txn.${variable}),bytes(0,${bytes}),regsub('[^!-~]',?,g)]`;
 
 /** The same for fleetd. It is the structured data of RFC 5424, which the journal does not get, and which the access log leaves alone. */
-export const INCIDENT_FORMAT = `[incident %[date(0,ms)] %b %s %ts %[var(txn.status)] %[date(0,ms),sub(txn.arrived)] %ci %[var(txn.client)] ${printable("target", 200)}]`;
+export const INCIDENT_FORMAT = `[incident %[date(0,ms)] %b %s %ts %[var(txn.status)] %[date(0,ms),sub(txn.arrived)] %ci %[var(txn.client)] ${printable("target", 200)} %Tw]`;
 
 /** Settings with which a frontend logs every request. The line contains the status, the size of the response, and its time in milliseconds. */
 export const ACCESS_LOG = `  no option dontlog-normal
+  http-request set-var(txn.is_logged) bool(true)
   http-request set-var(txn.agent) "req.fhdr(user-agent),regsub(' ',_,g)"
   log-format "access: client=%[var(txn.client)] method=%[var(txn.method)] url=${printable("target", 500)} status=%[var(txn.status)] bytes=%B ms=%Ta route=%[var(txn.route)] state=%ts agent=${printable("agent", 200)}"
 `;

@@ -16,7 +16,7 @@ export const ROUTE_AS_ID = "  unique-id-format %[var(sess.route)]%[var(txn.route
 /** The lines with which a frontend accepts these retries. It takes them for requests that began long ago, and so for second attempts. */
 export const ACCEPT_RETRIES = `  bind ${RETRY_SOCKET} accept-proxy
   http-request set-var(txn.route) fc_pp_unique_id
-  http-request set-var(txn.began) int(0) if { fc_rcvd_proxy }
+  http-request set-var(txn.began) int(1) if { fc_rcvd_proxy }
 `;
 
 /** Reports whether a service can take the local hop. Queues and cookies need all requests in one backend. */
@@ -54,6 +54,8 @@ export function listLocalHopSettings(
     `http-request set-var(txn.repeatable) bool(true) if ${IS_REPEATABLE}`,
     "http-request disable-l7-retry unless { var(txn.repeatable) -m found }",
     `http-response track-sc1 str(${route}) table upgraded if { status 101 } { srv_name -m beg r }`,
+    // The replicas take turns unless one of them has a queue. lua/replica-limits.lua defines the fetch.
+    "use-server %[lua.least_busy] if { queue gt 0 }",
     `use-server %[var(${turn},0),add(1),mod(txn.replicas),set-var(${turn}),concat(:${route}),map(${directory}/${LOCAL_MAP})] if TRUE`,
     ...["p0", "p1"].map((server) => `server ${server} ${RETRY_SOCKET} ${options}`),
   ];

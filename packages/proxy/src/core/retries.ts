@@ -16,14 +16,20 @@ export const IS_REPEATABLE =
 
 /**
  * A sample expression that sets `txn.attempt` to 1 for the first attempt and to 2 for a retry. HAProxy 2.6 has no fetch for its retry counter, and
- * 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant within one turn of the event loop.
+ * 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant within one turn of the event loop. The first attempt
+ * notes its own time, because the request may have waited in a queue.
  */
-export const NOTE_ATTEMPT = "date(0,us),sub(txn.began),bool,add(1),set-var(txn.attempt)";
+export const NOTE_ATTEMPT = [
+  "date(0,us),set-var(txn.now)",
+  // This replaces a 0 with the time. `ifnotexists` would make the whole expression fail from its second evaluation on.
+  "and(0),add(txn.began),not,mul(txn.now),add(txn.began),set-var(txn.began)",
+  "sub(txn.now),bool,add(1),set-var(txn.attempt)",
+].join(",");
 
 /** Settings of a backend that retries requests. */
 export const RETRY_SETTINGS: readonly string[] = [
   "retry-on conn-failure empty-response 502 503",
-  "http-request set-var(txn.began) date(0,us) unless { var(txn.began) -m found }",
+  "http-request set-var(txn.began) int(0) unless { var(txn.began) -m found }",
   ...[502, 503].map((status) => `http-response set-status ${status} if { res.hdr(${STATUS_HEADER}) -m str ${status} }`),
   `http-response del-header ${STATUS_HEADER}`,
 ];
@@ -42,7 +48,9 @@ export const NAMELESS_RULES = `  tcp-request content switch-mode http unless { s
   http-request del-header x-fleet-route
 `;
 
-const [MAY_RETRY, IS_RETRY] = ["{ var(sess.port) -m str 1 2 }", "{ var(sess.port) -m str 2 }"];
+/** The condition that the caller of a request retries a 502 or 503. */
+export const MAY_RETRY = "{ var(sess.port) -m str 1 2 }";
+const IS_RETRY = "{ var(sess.port) -m str 2 }";
 
 /**
  * Settings of a backend that serves other proxies. Servers named `pN` are further proxies, which have applied these rules themselves. A retry gets

@@ -1,9 +1,19 @@
 // The values that the scripts in ../lua get from fleetd. HAProxy loads them first, as the global table `SETTINGS`.
+import { PEER_FLOOR, SUSPICIOUS_REQUESTS } from "./overload.ts";
 import { HOLD_MS, RELEASE_INTERVAL_MS } from "./table.ts";
 
 export const SCRIPT_SETTINGS = "settings.lua";
 /** The names of the scripts in HAProxy's directory. */
-export const SCRIPTS = ["hold.lua", "machines.lua", "logins.lua", "guards.lua"] as const;
+export const SCRIPTS = [
+  "hold.lua",
+  "machines.lua",
+  "processor.lua",
+  "queues.lua",
+  "peer-limits.lua",
+  "replica-limits.lua",
+  "logins.lua",
+  "guards.lua",
+] as const;
 
 /** A place of a host, with the numbers of its lists. */
 export interface GuardedPlace {
@@ -26,6 +36,8 @@ function formatPlace({ prefix, service, stripPrefixes, logins, allowedClients }:
 export function formatScriptSettings(directory: string, sites: ReadonlyMap<string, readonly GuardedPlace[]>): string {
   const entries = [...sites].map(([host, places]) => `  ["${host}"] = {\n${places.map(formatPlace).join("")}  },\n`);
   return `SETTINGS = { directory = "${directory}", hold_ms = ${HOLD_MS}, release_interval_ms = ${RELEASE_INTERVAL_MS} }
+SETTINGS.peer_floor = ${PEER_FLOOR}
+SETTINGS.suspicious_requests = ${SUSPICIOUS_REQUESTS}
 SETTINGS.sites = {
 ${entries.join("")}}
 `;

@@ -1,0 +1,209 @@
+-- Watches busy backends, and defines the action `lua.enqueue` for the requests that must wait in them. See core/overload.ts.
+
+local TICK_MS = 100
+-- A watch ends after this time without a need for it.
+local CALM_MS = 5000
+-- The interval at which rates are measured, and the part of the best rate that remains after each interval.
+local RATE_MS, RATE_DECAY = 500, 0.9
+-- A queue is long if it holds the work of this time. A shortage of processor time gets more patience, because it usually comes from a deploy, and ends
+-- before a client leaves.
+local LONG_MS = { usual = 1000, short_of_processor = 4000 }
+-- A queue is also long if its clients leave at this rate, compared with the rate of finished requests, and at least at `per_ms`.
+local LEAVING = { share = 0.1, per_ms = 0.003 }
+-- The length of a queue is not judged before it has existed for this time, which its rate needs to be known.
+local YOUNG_MS = 1000
+-- A long queue overflows if it has not been empty for `after_ms`, and holds at least `requests`.
+local OVERFLOW = { after_ms = 3000, requests = 20 }
+-- A queue that has overflowed may hold only the work of `length_ms`, until it has stayed below that for `for_ms`.
+local SHEDDING = { length_ms = 500, for_ms = 2000 }
+-- Requests that join a moving queue of this length are not logged. Most of their clients may leave, and the log lines would slow the rest down.
+local CROWD = 100
+-- By frontend, the pause before the first request of a connection joins a queue. See `pause`.
+local PAUSE_MS = core.get_info().Version:match("^2%.") and { peers = 100, names = 4 } or {}
+-- The interval at which an empty slot is read.
+local EMPTY_SLOT_MS = 1000
+-- HAProxy serves the lowest class first.
+local FIRST_CLASS = -2047
+
+local WATCHED_MAP = SETTINGS.directory .. "/watched.map"
+
+-- What the other scripts use. `watches` is indexed by the name of the backend.
+QUEUES = { watches = {} }
+
+function QUEUES.read_ms()
+  local now = core.now()
+  return now.sec * 1000 + now.usec // 1000
+end
+
+-- Updates `meter.rate`, the best recent number of finished requests per millisecond. The current rate falls with a limit, and would drag it down.
+function QUEUES.measure_rate(meter, finished, now_ms)
+  local elapsed_ms = now_ms - (meter.measured_ms or now_ms)
+  if elapsed_ms >= RATE_MS then
+    meter.rate = math.max(RATE_DECAY * meter.rate, (finished - meter.finished) / elapsed_ms)
+  elseif meter.measured_ms and elapsed_ms >= 0 then
+    return
+  end
+  meter.measured_ms, meter.finished = now_ms, finished
+end
+
+-- Returns the slots of a backend by their names, without its backups. The other scripts keep their own state in these tables.
+local function create_slots(name)
+  local slots = {}
+  for id, server in pairs(core.backends[name].servers) do
+    if id:sub(1, 1) == "r" then slots[id] = { server = server } end
+  end
+  return slots
+end
+
+-- Sets `stats` for the slots that are in use, and returns them. Most slots are empty, and reading them would be most of a tick's work.
+local function read_slots(slots, now_ms)
+  local used = {}
+  for _, slot in pairs(slots) do
+    if math.abs(now_ms - (slot.empty_ms or 0)) >= EMPTY_SLOT_MS then
+      slot.stats = slot.server:get_stats()
+      local is_off = slot.stats.status:match("^MAINT") or slot.stats.status:match("^DRAIN")
+      if is_off and slot.stats.scur == 0 then slot.empty_ms = now_ms else used[#used + 1] = slot end
+    end
+  end
+  return used
+end
+
+local function is_long(watch, now_ms)
+  if watch.waiting <= SETTINGS.peer_floor or now_ms - watch.empty_ms < YOUNG_MS then return false end
+  local is_patient = PROCESSOR.is_short and not watch.room
+  if watch.waiting > watch.rate * (is_patient and LONG_MS.short_of_processor or LONG_MS.usual) then return true end
+  return watch.leaving.rate > math.max(LEAVING.per_ms, LEAVING.share * watch.rate)
+end
+
+-- A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then get a class of their own.
+local function order_queue(watch, now_ms)
+  if watch.waiting == 0 then watch.empty_ms = now_ms end
+  watch.is_long = is_long(watch, now_ms)
+  watch.class = watch.is_long and watch.class > FIRST_CLASS + 1 and watch.class - 1 or 0
+end
+
+-- Sets `watch.room`, the length from which a queue refuses requests. It is nil without an overload.
+local function bound_queue(watch, now_ms)
+  local room = math.max(SETTINGS.peer_floor, watch.rate * SHEDDING.length_ms)
+  local is_standing = now_ms - watch.empty_ms >= OVERFLOW.after_ms
+  local is_overflowing = watch.is_long and is_standing and watch.waiting >= OVERFLOW.requests
+  if is_overflowing or (watch.room and watch.waiting >= room) then watch.full_ms = now_ms end
+  local is_shedding = watch.full_ms and math.abs(now_ms - watch.full_ms) < SHEDDING.for_ms
+  watch.room = is_shedding and room or nil
+end
+
+-- A full queue still admits a request for each one that has finished, because its old requests must not keep the new ones out.
+local function earn_credit(watch, finished)
+  local earned = math.max(0, finished - (watch.credited or finished))
+  watch.credit = math.min(watch.credit, watch.room or 0) + earned
+  watch.credited = finished
+end
+
+local function step(watch, now_ms)
+  local stats, used = core.backends[watch.name]:get_stats(), read_slots(watch.slots, now_ms)
+  -- A request waits in the queue of a server if it has already been assigned to one.
+  watch.waiting, watch.open = stats.qcur, 0
+  for _, slot in ipairs(used) do
+    watch.waiting, watch.open = watch.waiting + slot.stats.qcur, watch.open + slot.stats.scur
+  end
+  local finished = stats.connect + stats.reuse - watch.open
+  PROCESSOR.look(now_ms)
+  QUEUES.measure_rate(watch, finished, now_ms)
+  QUEUES.measure_rate(watch.leaving, stats.stot - stats.scur - stats.dreq - finished, now_ms)
+  order_queue(watch, now_ms)
+  bound_queue(watch, now_ms)
+  watch.is_crowded = watch.waiting >= CROWD and finished > (watch.credited or finished)
+  earn_credit(watch, finished)
+  if watch.waiting > 0 or (stats.stot ~= watch.arrived and stats.scur >= SETTINGS.peer_floor) then watch.needed_ms = now_ms end
+  watch.arrived = stats.stot
+  watch.limits.adjust(watch, used, now_ms)
+  watch.streams = 0
+end
+
+local function run(watch)
+  repeat
+    step(watch, QUEUES.read_ms())
+    core.msleep(TICK_MS)
+  until math.abs(QUEUES.read_ms() - watch.needed_ms) >= CALM_MS
+end
+
+-- Starts to watch a backend. `limits.prepare` and `limits.release` are called for each slot at the start and the end, and `limits.adjust` at each tick.
+function QUEUES.watch(name, limits)
+  if QUEUES.watches[name] then return end
+  local watch = { name = name, limits = limits, slots = create_slots(name), leaving = { rate = 0 } }
+  watch.rate, watch.credit, watch.class, watch.streams = 0, 0, 0, 0
+  watch.empty_ms, watch.needed_ms = QUEUES.read_ms(), QUEUES.read_ms()
+  for id, slot in pairs(watch.slots) do limits.prepare(slot, id) end
+  QUEUES.watches[name] = watch
+  core.set_map(WATCHED_MAP, name, "yes")
+  core.register_task(function()
+    local is_done, problem = pcall(run, watch)
+    if not is_done then core.Warning("the limits of " .. name .. " have failed: " .. tostring(problem)) end
+    for _, slot in pairs(watch.slots) do limits.release(slot) end
+    core.del_map(WATCHED_MAP, name)
+    QUEUES.watches[name] = nil
+  end)
+end
+
+-- WebSockets and server-sent events keep their connections, so they gain nothing by waiting for a used one.
+local function is_stream(txn)
+  return txn.sf:req_hdr("upgrade") ~= "" or txn.sf:req_hdr("accept"):find("text/event-stream", 1, true) == 1
+end
+
+local refusals = {}
+
+local function count_refusal(txn)
+  local name = txn.f:be_name()
+  refusals[name] = (refusals[name] or 0) + 1
+end
+
+core.register_action("count-refusal", { "http-res" }, count_refusal)
+
+core.register_cli({ "fleet-refusals" }, "fleet-refusals", function(applet)
+  local lines = {}
+  for name, count in pairs(refusals) do lines[#lines + 1] = "refused " .. name .. " " .. count .. "\n" end
+  applet:send(table.concat(lines))
+end)
+
+-- Watches a backend whose limits are fixed.
+core.register_action("watch-queue", { "http-req" }, function(txn)
+  local function do_nothing() end
+  QUEUES.watch(txn.f:be_name(), { prepare = do_nothing, adjust = do_nothing, release = do_nothing })
+end)
+
+local function admit(txn, watch)
+  if is_stream(txn) then
+    watch.streams = watch.streams + 1
+    txn:set_priority_class(FIRST_CLASS)
+    return true
+  end
+  if watch.room and watch.credit < 1 and txn.f:queue(watch.name) >= watch.room then return false end
+  watch.credit = math.max(0, watch.credit - 1)
+  txn:set_priority_class(watch.class)
+  if watch.is_crowded then txn:set_var("txn.is_quiet", true) end
+  return true
+end
+
+-- After it has switched a connection to HTTP, HAProxy 2.6 must read it once more before the request joins a queue, or it will not notice that the
+-- client leaves. Such requests would later flood the replica. That read takes two turns, and has to wait for all pending TLS handshakes.
+local function pause(txn, queued_ms)
+  local pause_ms, is_first = PAUSE_MS[txn.f:fe_name()], txn.f:http_first_req() == 1
+  if not (pause_ms and is_first and txn.req:may_recv()) then return act.CONTINUE end
+  if math.abs(QUEUES.read_ms() - queued_ms) >= pause_ms then return act.CONTINUE end
+  act.wake_time(pause_ms // 2)
+  return act.YIELD
+end
+
+-- Sets `txn.queued` to the time of its first call. HAProxy calls it again after each pause.
+core.register_action("enqueue", { "http-req" }, function(txn)
+  local watch, queued_ms = QUEUES.watches[txn.f:be_name()], txn:get_var("txn.queued")
+  if not watch then return act.CONTINUE end
+  if queued_ms then return pause(txn, queued_ms) end
+  queued_ms = QUEUES.read_ms()
+  txn:set_var("txn.queued", queued_ms)
+  if admit(txn, watch) then return pause(txn, queued_ms) end
+  txn:set_var("txn.refused", true)
+  txn:set_var("txn.is_quiet", true)
+  count_refusal(txn)
+  return act.CONTINUE
+end)
