@@ -25,6 +25,8 @@ export async function findHiddenProblems({ client }: Context, service: ServiceEn
   return conditions.filter(isProblem).filter(({ kind, name, type }) => {
     if (type === "NoQuorum" || type === "PeerUnreachable") return true;
     if (kind === "machine") return service.replicas.some(({ machine }) => machine === name);
-    return name === service.name && ["ServiceErrors", "CrashLooping", "RepeatedCrashes"].includes(type);
+    return (
+      name === service.name && ["ServiceErrors", "ServiceOverloaded", "CrashLooping", "RepeatedCrashes"].includes(type)
+    );
   });
 }

@@ -311,6 +311,8 @@ const Traffic = z.object({
   requests: number,
   errors: number,
   answered: number.optional(),
+  /** The errors that were refusals under overload. Missing if there was none, and in 0.6.0. */
+  refused: number.optional(),
   /** The requests for a health path, which the other numbers include. Missing in 0.6.0. */
   probes: z.object({ requests: number, answered: number }).optional(),
   latencyMs: number.optional(),

@@ -12,7 +12,13 @@ function compare(now: Traffic, before: Traffic | undefined): TrafficEntity["samp
   const { requests, answered, failed, abandoned } = subtractOutcomes(now, before ?? NO_OUTCOMES);
   const totalMs = (now.latencyMs ?? 0) * (answered + failed) + now.waitedMs - (before?.waitedMs ?? 0);
   const latencyMs = abandoned === 0 ? now.latencyMs : totalMs / (answered + failed + abandoned);
-  return { requests, answered, errors: failed + abandoned, latencyMs, probes: compareProbes(now, before) };
+  const refused = compareRefusals(now, before) || undefined;
+  return { requests, answered, errors: failed + abandoned, refused, latencyMs, probes: compareProbes(now, before) };
+}
+
+function compareRefusals({ refused = 0, requests }: Traffic, before: Traffic | undefined): number {
+  const isReloaded = before === undefined || requests < before.requests;
+  return isReloaded ? refused : Math.max(0, refused - (before.refused ?? 0));
 }
 
 /** Returns the probes between two readings. A reload of the proxy resets their totals. */

@@ -36,7 +36,8 @@ const clean = (text: string) => text.slice(0, TEXT_MAX).replaceAll(/\p{Cc}/gu, "
 
 /** Adds the subject to what a machine has found. Several machines notice the same trouble of etcd, a firewall or a service, and it is listed only once. */
 export function addSubject(found: MachineFinding, machineId: MachineId, name: string): Finding {
-  if (found.type === "ServiceErrors") return { ...found, kind: "service", name: found.detail ?? "" };
+  if (found.type === "ServiceErrors" || found.type === "ServiceOverloaded")
+    return { ...found, kind: "service", name: found.detail ?? "" };
   if (found.type === "EtcdFull" || found.type === "EtcdAlmostFull") return { ...found, ...WHOLE_CLUSTER };
   if (found.type === "PeerUnreachable")
     return { ...found, ...WHOLE_CLUSTER, message: `on ${name}, ${found.message.replace(`on ${name}, `, "")}` };

@@ -6,7 +6,7 @@ import { readSituation } from "../../backups/situation.ts";
 import type { TrafficLog } from "../traffic-log.ts";
 import { listClusterFindings } from "./cluster.ts";
 import { isDown } from "./replicas.ts";
-import { describeErrors, ERROR_WINDOW_MS, findFailingServices } from "./traffic.ts";
+import { describeErrors, ERROR_WINDOW_MS, findFailingServices, findOverloadedServices } from "./traffic.ts";
 
 /** What services add to the list of conditions. */
 export class ServiceConditions {
@@ -42,13 +42,15 @@ export class ServiceConditions {
     const startMs = clock.wallMs() - ERROR_WINDOW_MS;
     const isRelevant = (name: string, atMs: number) =>
       view.get("service", name) !== undefined && atMs > Math.max(startMs, this.#excusedMs.get(name) ?? 0);
+    const traffic = this.#traffic.after(startMs);
     const findings = [
+      ...findOverloadedServices(traffic, clock.wallMs()).filter(({ detail = "" }) => view.get("service", detail)),
       ...this.#health.listPiledUp().flatMap((unit) => {
         const service = parseReplicaUnit(unit)?.service ?? "";
         const problem = `requests pile up at ${unit.replace(/\.service$/, "")}, which has answered none for minutes`;
         return isDown(view, service) ? [] : describeErrors(service, problem);
       }),
-      ...findFailingServices(this.#traffic.after(startMs), (name) => this.#traffic.listFailures(name), isRelevant),
+      ...findFailingServices(traffic, (name) => this.#traffic.listFailures(name), isRelevant),
     ];
     const { problem } = view.get("proxy", machineId) ?? {};
     if (problem !== undefined)

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findFailingServices } from "./traffic.ts";
+import { findFailingServices, findOverloadedServices } from "./traffic.ts";
 
 /** Returns the finding for some samples of five seconds, each with the same number of requests. */
 function judge(requests: number, counts: readonly number[], clients: string, paths = "/feed") {
@@ -73,4 +73,23 @@ it.each([
   ["a health path that always fails", 0, 0, 20, "a b c", "/up", "problem"],
 ])("judges %s while a monitor polls", (_, errors, answered, failedProbes, clients, paths, expected) => {
   expect(judgeMonitored({ errors, answered }, failedProbes, clients, paths)).toBe(expected);
+});
+
+it.each([
+  ["a short burst", 2, 30, 0, ["ServiceOverloaded notice"]],
+  ["a lasting overload", 10, 30, 0, ["ServiceOverloaded problem"]],
+  ["an overload that ended a minute ago", 10, 30, 65_000, []],
+  ["a service that answers nobody", 10, 0, 0, ["ServiceErrors problem"]],
+])("judges the refusals of %s", (_, length, answered, agoMs, expected) => {
+  const web = { requests: 100, answered, errors: 100 - answered, refused: 60 };
+  const samples = Array.from({ length }, (_, i) => ({ atMs: 5_000 * i, services: { web } }));
+  const [traffic, endMs] = [{ stepMs: 5_000, samples }, 5_000 * length];
+  const failures = ["a", "b", "c"].map((client) => ({ atMs: endMs, client, path: "/" }));
+  const failing = findFailingServices(
+    traffic,
+    () => failures,
+    () => true,
+  );
+  const findings = [...findOverloadedServices(traffic, endMs + agoMs), ...failing];
+  expect(findings.map(({ type, severity }) => `${type} ${severity}`)).toEqual(expected);
 });

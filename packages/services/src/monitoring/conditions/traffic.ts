@@ -10,6 +10,8 @@ export const ERROR_WINDOW_MS = 180_000;
 /** The time that the errors must span: if several clients are affected, if the service answers nobody, and if one client gets them on several paths. */
 const SPANS_MS = { clients: 15_000, total: 90_000, paths: 150_000 };
 const SEVERAL = 3;
+/** An overload is listed for this time after the last refusal. It is a problem if this many samples in that time have refusals. */
+const OVERLOAD = { windowMs: 60_000, samples: 4 };
 
 type Sample = TrafficEntity["samples"][number]["services"][string] & { readonly atMs: number };
 
@@ -19,11 +21,12 @@ export function findFailingServices(
   listFailures: (service: string) => readonly Failure[],
   isRelevant: (service: string, atMs: number) => boolean,
 ): MachineFinding[] {
-  const rows = samples
-    .toReversed()
-    .flatMap(({ atMs, services }) => Object.entries(services).map(([name, counts]) => ({ name, atMs, ...counts })));
-  return [...Map.groupBy(rows, ({ name }) => name)].flatMap(([name, all]) => {
-    const own = all.filter((sample) => hasOutcomes(sample) && isRelevant(name, sample.atMs));
+  return [...groupSamples(samples)].flatMap(([name, all]) => {
+    // The errors before and during an overload have their own condition.
+    const overloadedMs = all.find(isOverloaded)?.atMs ?? Number.NEGATIVE_INFINITY;
+    const own = all.filter(
+      (sample) => hasOutcomes(sample) && sample.atMs > overloadedMs && isRelevant(name, sample.atMs),
+    );
     const failures = listFailures(name).filter(({ atMs }) => isRelevant(name, atMs));
     // An answered probe counts here, or a crawler that is alone with a monitor at night would raise an alarm.
     const answersNobody = own.every(({ answered = 0 }) => answered === 0);
@@ -36,6 +39,32 @@ export function findFailingServices(
     return describeErrors(name, problem, severities.includes("problem") ? "problem" : "notice");
   });
 }
+
+/** Returns a finding for each service that has refused requests from this machine lately, because it could not answer them in time. */
+export function findOverloadedServices({ samples }: TrafficEntity, nowMs: number): MachineFinding[] {
+  return [...groupSamples(samples)].flatMap(([name, all]) => {
+    const count = all.filter((sample) => nowMs - sample.atMs <= OVERLOAD.windowMs && isOverloaded(sample)).length;
+    if (count === 0) return [];
+    const remedy = `give it more replicas with fleetctl scale ${name}=N, or add a machine if the processors are fully used`;
+    return {
+      type: "ServiceOverloaded",
+      detail: name,
+      severity: count >= OVERLOAD.samples ? "problem" : "notice",
+      message: `it gets more requests than it can answer, and the excess is refused; ${remedy}`,
+    };
+  });
+}
+
+/** Returns the samples of each service, the newest first. */
+function groupSamples(samples: TrafficEntity["samples"]): Map<string, Sample[]> {
+  const rows = samples
+    .toReversed()
+    .flatMap(({ atMs, services }) => Object.entries(services).map(([name, counts]) => ({ name, atMs, ...counts })));
+  return Map.groupBy(rows, ({ name }) => name);
+}
+
+/** A service that hangs also has a full queue, but more replicas would not help it. */
+const isOverloaded = ({ refused = 0, answered = 0 }: Sample): boolean => refused > 0 && answered > 0;
 
 const hasOutcomes = ({ errors, answered = 0 }: Sample): boolean => errors + answered > 0;
 
