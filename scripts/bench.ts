@@ -22,6 +22,7 @@ const COMPARED: Readonly<Record<string, readonly string[]>> = {
   vm: ["e2e/bench/vm.ts"],
   services: ["e2e/bench/services.ts"],
   traffic: ["e2e/bench/traffic.ts"],
+  overload: ["e2e/bench/overload.ts"],
   rollout: ["e2e/bench/rollout.ts"],
   docker: ["e2e/bench/docker.ts"],
   volumes: ["e2e/bench/volumes.ts"],

@@ -1,10 +1,14 @@
 import { existsSync } from "node:fs";
 import { glob, mkdir, mkdtemp, readFile, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { ContainerMachine } from "@keelson/cluster/container";
 import { readKernelFile } from "@keelson/host/proc";
 import { findCgroup2 } from "@keelson/linux";
 import { waitFor } from "./wait.ts";
+
+interface Machine {
+  readonly pid: number;
+  exec(script: string): Promise<{ readonly stdout: string }>;
+}
 
 const V1_ROOT = "/sys/fs/cgroup/cpu";
 const PERIOD_US = 100_000;
@@ -13,7 +17,7 @@ const SHARES_PER_WEIGHT = 10.24;
 const WAIT = { timeoutMs: 30_000, everyMs: 50 };
 
 /** Gives all processes of a container machine a share of one core together, as a cheap virtual server gets. Disposing of the result lifts the limit. */
-export async function limitCpu(machine: ContainerMachine, cores: number): Promise<AsyncDisposable> {
+export async function limitCpu(machine: Machine, cores: number): Promise<AsyncDisposable> {
   // The machine's systemd has moved itself into a child of the machine's control group.
   const [, name = ""] = /^0::\/([^/\n]+)/m.exec(await readFile(`/proc/${machine.pid}/cgroup`, "utf8")) ?? [];
   const [group, quotaUs] = [join(findCgroup2(), name), String(Math.round(cores * PERIOD_US))];
@@ -24,7 +28,7 @@ export async function limitCpu(machine: ContainerMachine, cores: number): Promis
 }
 
 /** Returns the units of a machine that have a `CPUWeight=`, with their weights. */
-async function readWeights(machine: ContainerMachine): Promise<ReadonlyMap<string, number>> {
+async function readWeights(machine: Machine): Promise<ReadonlyMap<string, number>> {
   const { stdout } = await machine.exec("systemctl show --property=Id,CPUWeight '*.service'");
   return new Map(
     stdout.split("\n\n").flatMap((unit) => {

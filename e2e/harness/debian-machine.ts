@@ -101,6 +101,11 @@ export class DebianMachine implements AsyncDisposable {
     return machine;
   }
 
+  /** The process id of its systemd on the host. */
+  get pid(): number {
+    return this.#container.pid;
+  }
+
   async cutPower(): Promise<void> {
     await this.#container.kill();
   }
