@@ -71,8 +71,7 @@ const LONG: readonly Part[] = [
   long("services-compose", 3),
   long("services-data", 8),
   long("services-keys", 7),
-  // This part and `volumes` send requests at a high rate. Next to another part, they may get too little CPU time for that.
-  long("services-month", 11, { isAlone: true }),
+  long("services-month", 11),
   long("services-operations", 5),
   long("services-rolling-upgrade", 7),
   long("services-rolling-upgrade-0.5", 7),
@@ -84,7 +83,7 @@ const LONG: readonly Part[] = [
   long("traefik-labels", 2),
   long("tutorial", 7, { reads: [ALL_DOCUMENTATION] }),
   long("volume-copies", 2),
-  long("volumes", 8, { isAlone: true }),
+  long("volumes", 8),
 ];
 
 /** The parts in the order in which they start. Short ones come last, so that both cores are busy until the end. */
