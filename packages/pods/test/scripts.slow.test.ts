@@ -81,6 +81,21 @@ it.skipIf(!isRoot)("rt-forward removes Docker's saved rules for the ports of a t
   expect(await shell(work.path, script, "--net")).toBe("3 4 5\n");
 });
 
+it.skipIf(!isRoot)("rt-forward keeps a pod of a takeover apart from Docker's networks until it stops", async () => {
+  await using work = await tempDir("isolation");
+  const script = `. $S/rt-forward; ON_MACHINE=; net=/run/pod/net/0-fleet.shop; mkdir -p $net /var/lib/rkt/takeovers
+    : >$net/00-bridge; record=/var/lib/rkt/takeovers/shop.json; echo '"keepsPorts": true' >$record
+    show() { iptables -S $1 | sed -n 's/.* -j //p' | xargs; }; result='{"address": "172.16.64.2/24"}'
+    forward_rules -A uuid $net "$result"; show FORWARD; show RKT-DOCKER
+    rm $record; forward_rules -D uuid $net "$result"; show FORWARD`;
+  expect((await shell(work.path, script, "--net")).split("\n")).toEqual([
+    "DOCKER-USER DROP RKT-DOCKER ACCEPT ACCEPT",
+    "DOCKER-ISOLATION-STAGE-1 DOCKER-ISOLATION-STAGE-2 DOCKER",
+    "DOCKER-USER",
+    "",
+  ]);
+});
+
 it.skipIf(!isRoot)("rt-create follows a later chown or chmod, unless the directory has been written to", async () => {
   await using work = await tempDir("access");
   const script = `mkdir /run/sent; echo a >/run/sent/a; p=/var/lib/rkt/projects/shop
