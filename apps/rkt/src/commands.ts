@@ -292,7 +292,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
   "network reload": {
     usage: "network reload",
     summary: "restore the firewall rules of all pods",
-    text: "Restores the rules for published ports and masquerading after a firewall has flushed them. Pods keep their addresses\nand connections. A reload of nftables.service does this by itself.\n\nExample:\n  rkt network reload",
+    text: "Restores the rules for published ports and masquerading after a firewall has flushed them. Pods keep their addresses\nand connections. A reload of nftables.service or netfilter-persistent does this by itself.\n\nExample:\n  rkt network reload",
     flags: { all: { kind: "switch", short: "a", help: "no effect: it applies to all pods" } },
     act: async (context, flags) => {
       noWords("network reload", flags);
