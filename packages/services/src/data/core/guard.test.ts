@@ -27,6 +27,14 @@ it("lets the name of a destroyed service be reused, but not with another volume"
   expect(() => cluster.deploy(propose())).not.toThrow();
 });
 
+it("lets a takeover share a running service's volume if the user has named it", () => {
+  const second = { ...database({ name: "pg" }), home: "m1", adopted: [{ index: 1, paths: [NAMED] }] };
+  const cluster = new TestCluster().run(database());
+  expect(() => cluster.deploy(second)).toThrow("already runs on the volume");
+  expect(() => cluster.deploy(database({ name: "pg" }), { forgetData: ["db"] })).toThrow("already runs on the volume");
+  expect(() => cluster.deploy(second, { forgetData: ["db"] })).not.toThrow();
+});
+
 it.each([
   ["destroy web to keep its data", database({ name: "pg" }), {}],
   ["add --prune", database({ name: "pg" }), { orphans: ["web"] }],

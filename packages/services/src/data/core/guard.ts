@@ -151,7 +151,7 @@ function isAboutToWrite(view: ServiceView, name: string): boolean {
 function checkWriters(
   view: ServiceView,
   proposal: Proposal,
-  { orphans = [], isPruning, together = [] }: DataOptions,
+  { orphans = [], isPruning, together = [], forgetData = [] }: DataOptions,
 ): string[] {
   const { machineId, volumes = [] } = requirementsOf(proposal);
   // The volumes of a service are known only when it has a replica, so any of these may be a rival.
@@ -183,7 +183,11 @@ function checkWriters(
     const hasShared =
       view.get("service", proposal.name) !== undefined &&
       listStoredVolumes(view, proposal.name).some((one) => one.path === path);
-    if (isTwin && !isElsewhere && !hasShared && !together.some((other) => other.name === name))
+    // Under Docker, several projects may share a volume. The takeover of the second one names it, and gives up Docker's copy.
+    const isJoined =
+      forgetData.some((volume) => path.endsWith(`/volumes/${volume}`)) &&
+      proposal.adopted?.some(({ paths }) => paths.includes(path)) === true;
+    if (isTwin && !isElsewhere && !hasShared && !isJoined && !together.some((other) => other.name === name))
       throw refusal(
         proposal,
         "",
