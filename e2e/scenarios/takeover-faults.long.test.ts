@@ -161,17 +161,38 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     expect(await inSite("fleetctl list-services --no-legend; docker ps --quiet")).toBe("");
   });
 
-  it("brings the current data from that server, and takes the newer data back", async () => {
+  it("brings the current data from that server", async () => {
     await inSite("docker compose exec -T web sh -c 'for d in /www/*/; do echo now >$d/page; done'", "m2");
     await inSite("rm 'my files/breaks'", "m2");
     await inSite(OVER_SSH);
     expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
     expect(await inSite("docker ps --quiet", "m2")).toBe("");
-    await inSite(
-      "fleetctl exec site-web -- sh -c 'for d in /www/*/; do echo new >$d/page; done'; fleetctl destroy --to-docker .",
+  });
+
+  it("keeps its published port through a reload of a saved firewall", async () => {
+    await inSite(`iptables-save >/disk/rules; fleetctl restart site-web; iptables-restore </disk/rules
+      /usr/share/netfilter-persistent/plugins.d/90-keelson start`);
+    expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
+  });
+
+  it("refuses a way back that would lose a file, a setting or a firewall rule", async () => {
+    const rule = "DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -s 192.0.2.1 -j DROP";
+    await inSite(`iptables -I ${rule}; cp compose.yaml /disk/site.yaml
+      echo '    environment: { PASSWORD: new }' >>compose.yaml; fleetctl deploy .; cp /disk/site.yaml compose.yaml
+      fleetctl exec site-web -- sh -c 'touch /www/lock; rm /www/index.html'; fleetctl stop site-web`);
+    await expect(inSite("fleetctl destroy --to-docker .")).rejects.toThrow(
+      /index\.html \(deleted\), \/www\/lock\..*lacks a firewall rule.*would change site-web/s,
     );
+    await inSite(`iptables -D ${rule}; fleetctl deploy .`);
+  });
+
+  it("takes the newer data back, even onto a disk that is mounted inside a directory", async () => {
+    await inSite("mkdir -p /srv/disk 'my files/disk'; mount --bind /srv/disk 'my files/disk'", "m2");
+    await inSite(`fleetctl exec site-web -- sh -c 'mkdir /www/files/disk; for d in /www/*/ /www/files/disk; do echo new >$d/page; done'
+      fleetctl destroy --to-docker .`);
     await inSite("docker compose up -d", "m2");
     expect(await eventually(READ_SITE, "m2")).toBe("new\n".repeat(3));
+    expect(await inSite("cat /srv/disk/page", "m2")).toBe("new\n");
   });
 
   it("protects the files of a project that release 0.6.0 has taken over", async () => {

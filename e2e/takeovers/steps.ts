@@ -58,6 +58,6 @@ export const STEPS: readonly Step[] = [
     engine: "Docker",
     release: 1,
     prepare: (site) => site.bringDockerBack(),
-    command: () => findInGuide("fleetctl destroy --to-docker ."),
+    command: () => findInGuide("fleetctl destroy --to-docker . && docker compose up -d"),
   },
 ];

@@ -146,11 +146,7 @@ function addLifecycle(add: Add): void {
       .option("--env-file <path>", "read the Compose file's variables from this file (repeatable)", repeated)
       .option("--profile <name>", "has no effect, because the services of all profiles are destroyed", repeated)
       .option("--to-docker", "give the project's current data back to Docker Compose; needs root")
-      .option(
-        "--forget-data <service>",
-        "with --to-docker: give up its files outside of volumes (repeatable)",
-        repeated,
-      )
+      .option("--forget-data <name>", "with --to-docker: give up what a refusal has named (repeatable)", repeated)
       .option(
         "--ssh <address>",
         "with --to-docker: the server on which Docker runs (default: where the project came from)",

@@ -51,7 +51,7 @@ it.skipIf(!isSupported)(
   },
 );
 
-it.skipIf(!isSupported)("updates a directory that holds the project, without renaming it", async () => {
+it.skipIf(!isSupported)("makes a directory that holds the project equal to the copy, without renaming it", async () => {
   await using home = await tempDir();
   const write = async (path: string, text: string, seconds: number) => {
     await mkdir(dirname(home.join(path)), { recursive: true });
@@ -72,7 +72,7 @@ it.skipIf(!isSupported)("updates a directory that holds the project, without ren
 
   const names = await readdir(copy.to);
   const texts = await Promise.all(names.map(async (name) => `${name} ${await readFile(join(copy.to, name), "utf8")}`));
-  expect(texts).toEqual(["app.js user", "compose.yaml Docker", "rows cluster"]);
+  expect(texts).toEqual(["app.js cluster", "compose.yaml Docker", "rows cluster"]);
   expect((await stat(copy.to)).ino).toBe(ino);
-  expect(await readdir(kept)).toEqual(["done.job", "rows"]);
+  expect(await readdir(kept)).toEqual(["app.js", "done.job", "rows"]);
 });

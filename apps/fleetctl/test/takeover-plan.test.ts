@@ -1,14 +1,18 @@
 // The plan of a takeover, on real directories. Docker's containers are made up.
-import { mkdir, realpath, utimes, writeFile } from "node:fs/promises";
+import { mkdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Computer } from "../src/takeover/computer.ts";
+import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
+import { Findings } from "../src/takeover/findings.ts";
+import { checkOwnHostNames } from "../src/takeover/identity.ts";
 import type { Process } from "../src/takeover/inspected.ts";
 import type { DockerContainer } from "../src/takeover/inventory.ts";
+import { listLayerFiles } from "../src/takeover/loose-files.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
-import { planTakeover, requireContainers } from "../src/takeover/plan.ts";
+import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
@@ -19,11 +23,13 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   let root: string;
   /** What `docker diff` prints. */
   let changes: string;
+  let address: string | undefined;
 
   beforeEach(async () => {
     const directory = await tempDir("plan");
     root = await realpath(directory.path);
     changes = "";
+    address = undefined;
     await write("compose.yaml", "name: shop\nservices:\n  web: {image: web, environment: {PASSWORD: $GIVEN}}\n");
     for (const path of ["uploads/photo", "site.conf", "docker/db/rows"]) await write(path, "data");
     return () => directory[Symbol.asyncDispose]();
@@ -40,22 +46,28 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     return readProject(host, { GIVEN: "secret" }, { paths: [root] });
   }
 
-  function plan(container: Partial<DockerContainer>, mounts: readonly ReplicaMount[], more: Partial<Situation> = {}) {
+  function describeSituation(
+    container: Partial<DockerContainer>,
+    mounts: readonly ReplicaMount[],
+    more: Partial<Situation> = {},
+  ): Situation {
     const docker = new Computer("the server");
     const run = docker.run.bind(docker);
     vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) =>
       / diff /.test(script) ? changes : await run(script, ...rest),
     );
-    return planTakeover({
-      site: { project: "shop", docker } as Site,
+    return {
+      site: { project: "shop", docker, address } as Site,
       project: openProject(),
       docker: { containers: [containerOf("web", container)], others: [], volumes: new Map() },
       replicas: [{ service: "web", index: 1, mounts, ports: [], ipv6Ports: [], proxiedPorts: [] }],
       volumes: [],
       forgetData: [],
       ...more,
-    });
+    };
   }
+
+  const plan = (...parts: Parameters<typeof describeSituation>) => planTakeover(describeSituation(...parts));
 
   const dataAt = (target: string, path: string): ReplicaMount => ({ target, kind: "data", path: join(root, path) });
 
@@ -87,7 +99,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     );
     const forgetData = message.match(/(?<=--forget-data )\S+/g) ?? [];
     expect(forgetData).toEqual(["plugin", "removed", "scratch", "shop-web-1"]);
-    expect(message).toContain("would stay behind: /etc/odd?[2J. ");
+    expect(message).toContain("would be lost: /etc/odd?[2J, /usr/gone (deleted). ");
     expect((await plan({ mounts }, ours, { forgetData })).steps).toHaveLength(4);
   });
 
@@ -98,7 +110,95 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const base = `/usr/..${root}`;
     changes = `C ${base}/site.conf\nA ${base}/uploads/photo\nA ${base}/docker\nC ${base}/compose.yaml\n`;
     const container = { pid: process.pid, createdAt: "2020-01-01T00:00:00.5Z" };
-    await expect(plan(container, [])).rejects.toThrow(`behind: ${base}/compose.yaml, ${base}/uploads/photo. `);
+    await expect(plan(container, [])).rejects.toThrow(`lost: ${base}/compose.yaml, ${base}/uploads/photo. `);
+  });
+
+  it("lists all files outside of volumes, and finds those that appear after the plan", async () => {
+    changes = "abcdefg"
+      .split("")
+      .map((name) => `A /${name}\n`)
+      .join("");
+    await expect(plan({}, [])).rejects.toThrow("/a, /b, /c, /d, /e, /f, /g. ");
+    const judged = await checkLooseFiles(describeSituation({}, []), new Findings());
+    changes += "A /dump.rdb\n";
+    const findings = new Findings();
+    await checkLooseFiles(describeSituation({ isRunning: false }, []), findings, judged);
+    expect(findings.problems).toEqual([expect.stringContaining("lost: /dump.rdb. ")]);
+  });
+
+  it("finds the files of a service without replicas, including empty ones", async () => {
+    for (const path of ["www/photo", "www/install.lock", "etc/hosts", "etc/site.conf", "tmp/x"]) {
+      await write(`kept/shop-web@2/1-a/upper/${path}`, path === "www/photo" ? "data" : "");
+      await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 4e9, 4e9);
+    }
+    const list = (service: string) => listLayerFiles(service, ["/etc/site.conf"], `${root}/kept`);
+    expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/photo"]);
+    expect(await list("shop")).toBeUndefined();
+  });
+
+  it.for<[Partial<DockerContainer>, boolean]>([
+    [{}, false],
+    [{ restart: "on-failure:3" }, false],
+    [{ restart: "unless-stopped" }, true],
+    [{ exitCode: 143 }, true],
+  ])("tells whether a stopped container with %j is held back: %s", async ([state, isRefused]) => {
+    const containers = [containerOf("web"), containerOf("web", { ...state, number: 2, isRunning: false })];
+    const planned = plan({}, [], { docker: { containers, others: [], volumes: new Map() } });
+    const message = await planned.then(() => "", String);
+    expect(message.includes("is stopped, but its service would start")).toBe(isRefused);
+  });
+
+  it("refuses data that is named after a generated host name, in both directions", async () => {
+    const container = { hostName: "0123456789ab", mounts: [mountOf(`${root}/uploads`, "/data")] };
+    const ours = [dataAt("/data", "uploads")];
+    await plan(container, ours);
+    for (const host of ["0123456789ab", "shop-web-1"]) await write(`uploads/mnesia/rabbit@${host}/queue`, "data");
+    await expect(plan(container, ours)).rejects.toThrow('hostname: "0123456789ab"');
+    const findings = new Findings();
+    await checkOwnHostNames(describeSituation(container, ours), findings);
+    expect(findings.problems).toEqual([expect.stringContaining('hostname: "shop-web-1"')]);
+    await write("compose.yaml", 'name: shop\nservices: {web: {image: web, hostname: "0123456789ab"}}');
+    await plan(container, ours);
+  });
+
+  it("refuses host-gateway if the project leaves its server", async () => {
+    await write("compose.yaml", 'name: shop\nservices: {web: {image: web, extra_hosts: ["db:host-gateway"]}}');
+    await plan({}, []);
+    address = "old";
+    await expect(plan({}, [])).rejects.toThrow("replace host-gateway");
+  });
+
+  it("refuses to copy a directory in which another mount is a link", async () => {
+    address = "old";
+    await symlink(`${root}/docker/db`, `${root}/uploads/db`);
+    const mounts = [mountOf(`${root}/uploads`, "/app"), mountOf(`${root}/uploads/db`, "/db")];
+    const ours = [dataAt("/app", "keelson/app"), dataAt("/db", "keelson/app/db")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow(`Mount ${root}/docker/db by its own path`);
+  });
+
+  it.for(["data", "machine"] as const)("uses a read-only file of the kind %s only if it is the same", async (kind) => {
+    address = "old";
+    const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false })];
+    const ours = [{ target: "/site.conf", kind, path: `${root}/new/site.conf` }];
+    await write("new/site.conf", "other");
+    await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");
+    await write("new/site.conf", "data");
+    await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [] });
+  });
+
+  it("refuses the way back if Docker would read another Compose file, or its .env would be replaced", async () => {
+    for (const path of ["old/compose.yaml", "old/.env", "copy/.env"]) await write(path, path);
+    const situation = describeSituation({ directory: `${root}/old`, files: [`${root}/old/compose.yaml`] }, []);
+    const findings = new Findings();
+    await checkProjectFiles(
+      situation,
+      [{ name: ".", from: `${root}/copy`, to: `${root}/old`, isFile: false }],
+      findings,
+    );
+    expect(findings.problems.map((text) => /from (\S+)/.exec(text)?.[1])).toEqual([
+      `${root}/compose.yaml`,
+      `${root}/copy/.env`,
+    ]);
   });
 
   it("refuses a file that differs from the containers", async () => {
@@ -168,6 +268,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(list(true)).toEqual([
       { source: "./site/uploads", path: "/var/lib/rkt/projects/shop/site/uploads" },
       { source: "./site", path: "/var/lib/rkt/projects/shop/site" },
+      { source: "./a.conf", path: `${root}/a.conf` },
     ]);
   });
 });

@@ -9,7 +9,7 @@ export {
 } from "./read/project.ts";
 export { ComposeError } from "./report.ts";
 export { locateCopy } from "./translate/copies.ts";
-export { nameAnonymousVolume } from "./translate/mount.ts";
+export { nameAnonymousVolume, OF_MACHINE } from "./translate/mount.ts";
 export { nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
 export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";

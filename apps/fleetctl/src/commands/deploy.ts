@@ -282,7 +282,7 @@ export async function destroyProject(
       "--to-docker needs the project's Compose file or directory, as in: fleetctl destroy --to-docker .",
     );
   const project = openProject(context, { ...options, profiles: ["*"] });
-  if (following.isToDocker) return await returnToDocker(context, project, following.ssh, following.forgetData);
+  if (following.isToDocker) return await returnToDocker(context, project, options, following.ssh, following.forgetData);
   const found = (await context.services.services()).filter(
     (one) => one.project === project.name && namesOf(project).includes(one.name),
   );

@@ -12,6 +12,8 @@ import {
   forwardsAll,
   hasDockerChain,
   listDockerOnly,
+  listGuards,
+  listKeelsonOnly,
   readIptablesRules,
   readNftablesRules,
 } from "./firewall-rules.ts";
@@ -32,14 +34,14 @@ async function readFirewall(computer: Computer) {
   const [ip = "", ip6 = "", nft = "", json = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
   // The fourth field is the scope, which is 00 for an address that other hosts can reach.
   const hasIpv6 = /^\S+ \S+ \S+ 00 \S+ +(?!docker|br-|\s)/m.test(addresses);
-  return { ip, ip6, nft, json, hasIpv6, rules: readIptablesRules(ip) };
+  return { computer, ip, ip6, nft, json, hasIpv6, rules: readIptablesRules(ip) };
 }
 type Firewall = Awaited<ReturnType<typeof readFirewall>>;
 
 const judgeIncoming = ({ json, ip, ip6 }: Firewall, port: number) =>
   judgeAdmission({ nft: parseJsonObject(json), ip, ip6 }, [port]);
 
-const isPublic = ({ ports }: DockerContainer): boolean => ports.some(({ address }) => !isLoopback(address));
+export const isPublic = ({ ports }: DockerContainer): boolean => ports.some(({ address }) => !isLoopback(address));
 
 /** Notes each port of the project as kept, or as a problem. */
 export async function checkAccess(situation: Situation, findings: Findings): Promise<void> {
@@ -55,19 +57,10 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const ours = isElsewhere ? await readFirewall(THIS_MACHINE) : theirs;
   const networks = [...docker.containers, ...docker.others].flatMap(({ attachments }) => attachments);
   for (const one of successions) comparePorts(one, { hasIpv6: theirs.hasIpv6, isElsewhere, networks }, findings);
-  if (moving.some(({ isRunning }) => isRunning))
-    for (const { name } of moving.filter((container) => !container.isRunning && isPublic(container)))
-      findings.refuse(
-        `${name} is stopped, but its service would start and open its ports. Start it, or give the service a profile`,
-      );
   for (const container of leftOut) checkIngress(container, theirs, ours, findings);
 
   const exposed = [...moving, ...leftOut].find(isPublic);
-  const usesNftables = theirs.nft.includes("table ip docker-bridges") && forwardsAll(theirs.ip);
-  if (exposed !== undefined && !hasDockerChain(theirs.ip) && !usesNftables)
-    findings.refuse(
-      `Docker on ${site.docker.name} has not put its rules into iptables, so the ports of ${exposed.name} meet other firewall rules than they would afterwards. If the firewall was reloaded, restart Docker. Otherwise remove the ports for the takeover, and add them again with mode: ingress`,
-    );
+  if (exposed !== undefined) checkDockerChain(theirs, exposed, findings);
   const rules = [...theirs.rules, ...readNftablesRules(theirs.nft)];
   const attached = moving.flatMap(({ attachments }) => attachments);
   for (const { chain, text } of isElsewhere ? [] : listDockerOnly(rules, attached))
@@ -110,26 +103,42 @@ function checkIngress({ name, ports }: DockerContainer, theirs: Firewall, ours: 
   }
 }
 
-/** A firewall does not move with the application. */
-function checkCopiedRules(theirs: Firewall, ours: Firewall, findings: Findings): void {
-  const own = theirs.rules.filter(({ chain, text }) => chain === "DOCKER-USER" && text !== "-A DOCKER-USER -j RETURN");
-  const normalize = (text: string) => text.replaceAll(/ (-[io]) \S+/g, " $1");
-  for (const { text } of own.filter((rule) => !ours.rules.some((one) => normalize(one.text) === normalize(rule.text))))
+function checkDockerChain({ computer, ip, nft }: Firewall, exposed: DockerContainer, findings: Findings): void {
+  const usesNftables = nft.includes("table ip docker-bridges") && forwardsAll(ip);
+  if (!hasDockerChain(ip) && !usesNftables)
     findings.refuse(
-      `this machine lacks a firewall rule that guards Docker's ports: ${text}. Create the chain with iptables -N DOCKER-USER, add the rule, and have both restored at each boot`,
+      `Docker on ${computer.name} has not put its rules into iptables, so the ports of ${exposed.name} meet other firewall rules there than under Keelson. If the firewall was reloaded, restart Docker. Otherwise remove the ports for the move, and add them again afterwards`,
     );
 }
 
-/** On the way back, a port that the cluster's proxy has served leaves the rules for incoming connections behind. */
+/** A firewall does not move with the application. */
+function checkCopiedRules(from: Firewall, to: Firewall, findings: Findings): void {
+  const normalize = (text: string) => text.replaceAll(/ (-[io]) \S+/g, " $1");
+  const present = new Set(listGuards(to.rules).map(({ text }) => normalize(text)));
+  for (const { text } of listGuards(from.rules).filter((rule) => !present.has(normalize(rule.text))))
+    findings.refuse(
+      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Create any missing chain with iptables -N, add the rule, and have both restored at each boot`,
+    );
+}
+
+/** The same for the way back. A port that the cluster's proxy has served also leaves the rules for incoming connections behind. */
 export async function checkReturningPorts(
   site: Site,
   containers: readonly DockerContainer[],
   units: readonly { readonly name: string; readonly options: readonly UnitOption[] }[],
   findings: Findings,
 ): Promise<void> {
-  if (!containers.some(isPublic)) return;
+  const exposed = containers.find(isPublic);
+  if (exposed === undefined) return;
   const theirs = await readFirewall(site.docker);
   const ours = site.address === undefined ? theirs : await readFirewall(THIS_MACHINE);
+  if (listGuards(ours.rules).length > 0) checkDockerChain(theirs, exposed, findings);
+  if (site.address !== undefined) checkCopiedRules(ours, theirs, findings);
+  const attached = containers.flatMap(({ attachments }) => attachments);
+  for (const { text } of listKeelsonOnly(theirs.rules, attached))
+    findings.refuse(
+      `a firewall rule on ${site.docker.name} names a bridge or an address of Keelson, and would not apply to Docker's containers: ${text}. Add the same rule for the interfaces br-+, or write it without them`,
+    );
   for (const { name, service, ports } of containers) {
     const unit = units.find((one) => one.name === `${serviceName(site.project, nameOf(service))}@1.service`);
     for (const { port, protocol, address } of ports) {

@@ -1,5 +1,4 @@
 // Decides for each of Docker's mounts whether it is copied, used in place, left out or refused.
-import { posix } from "node:path";
 import { readMountTable } from "@keelson/host/proc";
 import { overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
@@ -10,6 +9,7 @@ import { placeCopy } from "./disks.ts";
 import type { Findings } from "./findings.ts";
 import { isInDataRoot } from "./inventory.ts";
 import {
+  isOnlyRead,
   listReaders,
   listSuccessions,
   listWriters,
@@ -18,8 +18,9 @@ import {
   type OtherMount,
   type Pair,
 } from "./matching.ts";
-import { hasFiles, hasSameFiles, type Probe, probe } from "./paths.ts";
+import { hasFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups } from "./record.ts";
+import { checkLinks, checkReadFiles } from "./same-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -46,13 +47,18 @@ export async function planData(situation: Situation, findings: Findings): Promis
     // Docker creates a missing directory when it first starts a container.
     if (from.kind === "missing" && (isMounted || to.kind !== "missing"))
       findings.refuse(`${name} was moved or deleted after Docker had mounted it. Put it back`);
-    else if (site.address === undefined && from.path === to.path) inPlace.push(pair);
+    else if (site.address === undefined ? from.path === to.path : isOnlyRead(pair, docker.containers))
+      inPlace.push(pair);
     else if (from.kind === "other") findings.refuse(`${name} is neither a directory nor a file. Remove its mount`);
     else if (from.kind === "missing") findings.plan(`create ${ofKeelson}, since ${name} does not exist yet`);
     else if (hasFiles(to) && forgetData.includes(name))
       findings.plan(`use the cluster's ${ofKeelson} in place of ${name}`);
-    else copies.push(planCopy(situation, pair, from, to, findings));
+    else {
+      copies.push(planCopy(situation, pair, from, to, findings));
+      await checkLinks(situation, pair, findings);
+    }
   }
+  await checkReadFiles(situation, pairs, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
   const ofVolumes = [...docker.volumes.values()].filter((path) => path !== undefined).filter(isInDataRoot);
   for (const { name, ofDocker } of inPlace)
@@ -155,19 +161,11 @@ async function judgeOther(situation: Situation, other: OtherMount, findings: Fin
       return refuse(`the service would get ${counterpart.path} of this machine. Copy the files there`);
     return findings.plan(`use ${counterpart.path} where it is`);
   }
-  if (counterpart?.kind === "sent") {
-    if (await isSentUnchanged(situation, other, mount.source)) return findings.plan(`send ${place} with each deploy`);
-    return refuse("the files that this deploy would send differ. Copy them into the project here");
-  }
+  if (counterpart?.kind === "sent" && mount.isVolume) return refuse("this deploy would send other files in its place");
+  if (counterpart?.kind === "sent") return findings.plan(`send ${place} with each deploy`);
   if (!mount.isWritable || isScratchPath(mount.target) || !hasFiles(theirs)) return findings.plan(`leave out ${place}`);
   if (other.isSurplus) return refuse("the file has fewer replicas than Docker has containers. Raise deploy.replicas");
   refuse("the file keeps nothing there. Add a mount to the file");
-}
-
-async function isSentUnchanged({ site, project }: Situation, { container, mount }: OtherMount, source: string) {
-  if (mount.target === "/etc/localtime" || container.directory === undefined) return !mount.isVolume;
-  const local = posix.resolve(project.directory, posix.relative(container.directory, source));
-  return (site.address === undefined && local === source) || (await hasSameFiles(site.docker, source, local));
 }
 
 /** A mount that only the file has would start empty, and would hide whatever the container has written there. */

@@ -1,4 +1,5 @@
 // Finds our side of each of Docker's containers, for the way back. These functions are pure.
+import { resolve } from "node:path";
 import { locateCopy, nameAnonymousVolume, nameOf, nameSource, type Project } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
@@ -14,12 +15,14 @@ function findMounts(project: Named, container: DockerContainer, index: number, s
   const key = nameOf(container.service);
   const mounts: ReplicaMount[] = [];
   for (const { name, source, target, isVolume } of container.mounts) {
+    const relative = source && nameSource(container.directory ?? project.directory, source);
     const candidates = [
       isVolume ? `${VOLUME_DIRECTORY}/${name}` : undefined,
       `${VOLUME_DIRECTORY}/${nameAnonymousVolume(project.name, key, target)}.${index}`,
       unnamedVolumePath(`${serviceName(project.name, key)}@${index}.service`, target),
-      source && locateCopy(project.name, nameSource(container.directory ?? project.directory, source)),
+      relative && locateCopy(project.name, relative),
       source,
+      relative && resolve(project.directory, relative),
     ];
     const path = candidates.find((one) => one !== undefined && stored.includes(one));
     if (path !== undefined) mounts.push({ target, kind: "data", path });
@@ -60,7 +63,13 @@ export function listDeployedReplicas(
       const declared = unit === undefined ? [] : listMounts(unit.options, unit.name, []);
       const known = declared.filter(({ kind }) => kind !== "temporary");
       const mounts = [...known, ...findMounts(project, container, index, stored)];
-      replicas.push({ service, index, mounts: [...mounts, ...listInnerMounts(container, mounts)] });
+      const sent = container.mounts
+        .filter(
+          ({ target, isVolume, isWritable }) =>
+            !isVolume && !isWritable && !mounts.some((one) => one.target === target),
+        )
+        .map(({ target }) => ({ target, kind: "sent" }) as const);
+      replicas.push({ service, index, mounts: [...mounts, ...listInnerMounts(container, mounts), ...sent] });
     }
   return replicas;
 }

@@ -3,6 +3,8 @@ import {
   admitsEverybody,
   hasDockerChain,
   listDockerOnly,
+  listGuards,
+  listKeelsonOnly,
   readIptablesRules,
   readNftablesRules,
 } from "./firewall-rules.ts";
@@ -56,6 +58,19 @@ it.for<[string[], boolean]>([
   [[...UFW_DOCKER, "ufw-user-forward -p tcp -m tcp --dport 80 -j ACCEPT"], true],
 ])("tells whether %j admit everybody to port 80: %s", ([rules, isOpen]) => {
   expect(admitsEverybody(readIptablesRules(save(...rules)), 80)).toBe(isOpen);
+});
+
+it("counts the chains to which DOCKER-USER leads among its rules", () => {
+  const rules = readIptablesRules(save(...UFW_DOCKER, "DOCKER-USER -j RETURN", "INPUT -j DROP"));
+  expect(listGuards(rules).map(({ text }) => text.slice("-A ".length))).toEqual(UFW_DOCKER);
+});
+
+it.for<[string[], number]>([
+  [["DOCKER-USER -d 172.16.0.0/12 -j DROP", "INPUT -i rkt+ -j ACCEPT"], 0],
+  [["DOCKER-USER -o rkt+ -j DROP", "DOCKER-USER -d 172.16.64.2/32 -j DROP"], 2],
+  [["DOCKER-USER -o rkt+ -j DROP", "DOCKER-USER -o br-+ -j DROP"], 0],
+])("finds among %j %i restrictions that Docker would escape", ([rules, count]) => {
+  expect(listKeelsonOnly(readIptablesRules(save(...rules)), [NETWORK])).toHaveLength(count);
 });
 
 it("notices a Docker that does not manage iptables", () => {

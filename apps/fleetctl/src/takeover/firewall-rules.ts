@@ -69,7 +69,7 @@ function isInterface(word: string, bridge: string): boolean {
   return /.[+*]$/.test(word) ? bridge.startsWith(word.slice(0, -1)) : word === bridge;
 }
 
-function isOfDocker(word: string, networks: readonly DockerNetwork[]): boolean {
+function isOfNetworks(word: string, networks: readonly Pick<DockerNetwork, "bridge" | "subnets">[]): boolean {
   const range = parseRange(word);
   if (range === undefined) return networks.some(({ bridge }) => isInterface(word, bridge));
   const subnets = networks.flatMap((network) => network.subnets).map(parseRange);
@@ -83,15 +83,48 @@ function isOurs(word: string): boolean {
   return range.first <= own.first && own.last <= range.last;
 }
 
-/** Returns the rules that name a bridge or an address of some networks, unless the same rule exists for our containers. */
-export function listDockerOnly(rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] {
+/** Stands for one engine's containers. `names` is true for a word that means some of them, and `covers` for one that means all. */
+interface Side {
+  readonly names: (word: string) => boolean;
+  readonly covers: (word: string) => boolean;
+}
+
+const KEELSON: Side = {
+  names: (word) => word.startsWith("rkt") || isOfNetworks(word, [{ bridge: OURS.bridge, subnets: [OURS.subnet] }]),
+  covers: isOurs,
+};
+
+function describeDocker(networks: readonly DockerNetwork[]): Side {
+  const names = (word: string) => isOfNetworks(word, networks);
+  return { names, covers: names };
+}
+
+/** Returns the rules that name a bridge or an address of one side, unless the same rule exists for the other. */
+function listOneSided(rules: readonly Rule[], from: Side, to: Side): Rule[] {
   const split = ({ text }: Rule) => text.split(/[\s",{}]+/);
   const generalize = (rule: Rule) =>
-    [rule.chain, ...split(rule).map((word) => (isOurs(word) || isOfDocker(word, networks) ? "@" : word))].join(" ");
-  const adapted = new Set(rules.filter((rule) => split(rule).some(isOurs)).map(generalize));
-  return rules.filter(
-    (rule) => split(rule).some((word) => isOfDocker(word, networks)) && !adapted.has(generalize(rule)),
+    [rule.chain, ...split(rule).map((word) => (to.covers(word) || from.names(word) ? "@" : word))].join(" ");
+  const adapted = new Set(rules.filter((rule) => split(rule).some(to.covers)).map(generalize));
+  return rules.filter((rule) => split(rule).some(from.names) && !adapted.has(generalize(rule)));
+}
+
+/** Returns the rules that apply to containers in some of Docker's networks, but not to ours. */
+export const listDockerOnly = (rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] =>
+  listOneSided(rules, describeDocker(networks), KEELSON);
+
+/** Returns the rules that restrict our containers, but not those in some of Docker's networks. */
+export const listKeelsonOnly = (rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] =>
+  listOneSided(listGuards(rules), KEELSON, describeDocker(networks)).filter(
+    ({ text }) => !/ -j (?:ACCEPT|RETURN)$/.test(text),
   );
+
+/** Returns the rules of the chain DOCKER-USER, and those of the chains to which it leads. */
+export function listGuards(rules: readonly Rule[]): Rule[] {
+  const chains = new Set(["DOCKER-USER"]);
+  for (const name of chains)
+    for (const { text } of rules.filter(({ chain }) => chain === name))
+      chains.add(/ -[jg] (\S+)/.exec(text)?.[1] ?? name);
+  return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
 }
 
 /** Reports whether the rules in DOCKER-USER certainly admit every client to a TCP port. */

@@ -12,15 +12,17 @@ import { CommandError, type Context } from "../io.ts";
 import { adoptData } from "./adoption.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
+import { Findings } from "./findings.ts";
 import { finishReturn, handBack, reverse } from "./hand-back.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { describeReturn, describeSuccess, UNDECIDED } from "./messages.ts";
 import { listOriginPaths, storeOrigin } from "./origin.ts";
-import { type Plan, planTakeover, requireContainers } from "./plan.ts";
+import { checkLooseFiles, type Plan, planTakeover, requireContainers } from "./plan.ts";
 import { hasRunSince, locateBackups, readRecord, remember, saveRecord, type TakeoverRecord } from "./record.ts";
 import { listReplicas } from "./replicas.ts";
 import { pushRunningImages } from "./running-images.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
+import type { Situation } from "./situation.ts";
 import { copyWhileInUse, destroyServices } from "./steps.ts";
 import { Transfer } from "./transfer.ts";
 
@@ -128,7 +130,7 @@ export class Takeover {
       const services = await adopt(switched.paths);
       return await (flags.isDryRun ? steps.start(services) : this.#start(switched, services, steps));
     }
-    const plan = await planTakeover({
+    const situation: Situation = {
       site,
       project,
       docker,
@@ -136,13 +138,14 @@ export class Takeover {
       volumes: (await context.services.call("listVolumes", {})).volumes,
       forgetData: flags.forgetData ?? [],
       skipsBackup: flags.skipsBackup,
-    });
+    };
+    const plan = await planTakeover(situation);
     const transfer = new Transfer(site.docker, THIS_MACHINE, plan.copies);
     const backup = new Transfer(THIS_MACHINE, THIS_MACHINE, plan.backups, { isShared: true });
     const services = await adopt(plan.paths);
     await this.#showPlan(plan, transfer, backup);
     if (flags.isDryRun) return await steps.start(services);
-    return await this.#start(await this.#switch(plan, transfer, backup, services), services, steps);
+    return await this.#start(await this.#switch(situation, plan, transfer, backup, services), services, steps);
   }
 
   async #showPlan({ steps }: Plan, transfer: Transfer, backup: Transfer): Promise<void> {
@@ -171,7 +174,13 @@ export class Takeover {
   }
 
   /** Copies the data, and stops Docker's containers for its last changes. If this fails, the guard starts them again. */
-  async #switch(plan: Plan, transfer: Transfer, backup: Transfer, services: readonly Definition[]) {
+  async #switch(
+    situation: Situation,
+    plan: Plan,
+    transfer: Transfer,
+    backup: Transfer,
+    services: readonly Definition[],
+  ) {
     const { context, site, project, docker, earlier } = this.#attempt;
     const { io } = context;
     const { guard } = site;
@@ -184,11 +193,17 @@ export class Takeover {
       const { containers } = await readDockerProject(site);
       if (listIds(containers) !== listIds(docker.containers))
         throw new CommandError("Docker's containers were replaced during the copy. Repeat the command");
+      // The copy may have taken hours, and a program may also write files when it stops.
+      const findings = new Findings();
+      const judged = await checkLooseFiles({ ...situation, docker: { ...docker, containers } }, findings);
+      findings.check();
       const remembered = containers.map((container) => remember(container, earlier));
       await guard.setUndo(formatRestore(remembered));
       io.out("Stopping Docker's containers\n");
       await guard.run(formatStop(remembered));
       const stopped = (await readDockerProject(site)).containers;
+      await checkLooseFiles({ ...situation, docker: { ...docker, containers: stopped } }, findings, judged);
+      findings.check();
       await transfer.complete(io.signal);
       await backup.complete(io.signal);
       await backup.install();
@@ -248,7 +263,7 @@ export class Takeover {
     }
     if (exitCode === 0) {
       await saveRecord(site.project, { ...record, phase: "done" });
-      io.out(await describeSuccess(site, services));
+      io.out(await describeSuccess(site, services, record));
       return 0;
     }
     if (switched !== undefined) {

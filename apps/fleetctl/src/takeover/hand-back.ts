@@ -17,23 +17,29 @@ import { type Copy, setAside, Transfer } from "./transfer.ts";
 
 export const reverse = (copy: Copy): Copy => ({ ...copy, from: copy.to, to: copy.from });
 
-/** A directory that holds the project is never renamed, and the project's own files in it stay as the user has them. */
+/** A directory that holds the project is never renamed, and the Compose files in it stay as the user has them. */
 function protectProject(copy: Copy, site: Site, project: Project, containers: readonly DockerContainer[]): Copy {
   const known = containers.map(({ directory }) => directory).filter((directory) => directory !== undefined);
   const here = site.address === undefined ? [posix.resolve(project.directory)] : [];
   const held = [...known, ...here].filter((directory) => isWithin(directory, copy.to));
   if (held.length === 0) return copy;
-  const files = [
-    ...held.flatMap((directory) => [`${directory}/.env`, `${directory}/.git`]),
-    ...containers.flatMap((container) => container.files),
-    `${copy.to}/.git`,
-  ];
+  const files = containers.flatMap((container) => container.files);
   const inside = files.filter((path) => isWithin(path, copy.to)).map((path) => posix.relative(copy.to, path));
   return { ...copy, projectFiles: [...new Set(inside)] };
 }
 
-/** Destroys the services of a record, and copies their data to Docker. `record.copies` lead there. @throws CommandError */
-export async function handBack(context: Context, site: Site, project: Project, record: TakeoverRecord): Promise<void> {
+/**
+ * Destroys the services of a record, and copies their data to Docker. `record.copies` lead there.
+ * @param confirm runs after the first pass, and is the last chance to refuse
+ * @throws CommandError
+ */
+export async function handBack(
+  context: Context,
+  site: Site,
+  project: Project,
+  record: TakeoverRecord,
+  confirm?: () => Promise<void>,
+): Promise<void> {
   const { io } = context;
   const { containers } = await readDockerProject(site);
   const copies = record.copies.map((copy) => protectProject(copy, site, project, containers));
@@ -41,6 +47,10 @@ export async function handBack(context: Context, site: Site, project: Project, r
   for (const [{ from, to }, bytes] of await transfer.measure(io.signal))
     io.out(`${from} (${formatSize(bytes)}) goes to ${to} on ${site.docker.name}\n`);
   await copyWhileInUse(context, transfer);
+  await confirm?.().catch(async (error: unknown) => {
+    await transfer.discard();
+    throw error;
+  });
   await saveRecord(site.project, { ...record, phase: "returning" });
   io.out(`Destroying the services of ${site.project}\n`);
   await destroyServices(context, record.services);

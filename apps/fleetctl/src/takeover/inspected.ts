@@ -16,9 +16,15 @@ export interface InspectedContainer {
   readonly Id: string;
   readonly Name: string;
   readonly Created: string;
+  readonly HostsPath: string;
   readonly Image: string;
-  readonly Config: Process & { readonly Image: string; readonly Labels: Texts };
-  readonly State: { readonly Running: boolean; readonly Pid: number; readonly StartedAt: string };
+  readonly Config: Process & { readonly Image: string; readonly Hostname: string; readonly Labels: Texts };
+  readonly State: {
+    readonly Running: boolean;
+    readonly Pid: number;
+    readonly ExitCode: number;
+    readonly StartedAt: string;
+  };
   readonly HostConfig: {
     readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };
     readonly PortBindings?: Bindings;

@@ -54,6 +54,10 @@ export interface DockerContainer {
   readonly isRunning: boolean;
   /** Its first process, while it runs. */
   readonly pid: number | undefined;
+  readonly exitCode: number;
+  readonly hostName: string;
+  /** Where Docker's computer keeps its /etc/hosts. Empty until it has run. */
+  readonly hostsFile: string;
   readonly createdAt: string;
   /** Changes with each start. */
   readonly startedAt: string;
@@ -161,6 +165,9 @@ function describeContainer(
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
     pid: found.State.Pid || undefined,
+    exitCode: found.State.ExitCode,
+    hostName: found.Config.Hostname,
+    hostsFile: found.HostsPath,
     createdAt: found.Created,
     startedAt: found.State.StartedAt,
     ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),

@@ -1,62 +1,85 @@
-// Finds the files that a container has written outside of its mounts. They stay behind in a takeover, in both directions.
+// Finds what a container has written or deleted outside of its mounts. A takeover loses these changes, in both directions.
 import { quoteShellWord } from "@keelson/types";
 import { isScratchPath } from "@keelson/unit";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { type Computer, DOCKER, THIS_MACHINE } from "./computer.ts";
 import type { DockerContainer } from "./inventory.ts";
 
-/** Files that programs create again by themselves. */
-const DISPOSABLE = /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)/;
+/** Files that programs create again by themselves, and those that the runtime provides. */
+const DISPOSABLE =
+  /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)|^\/(?:\.dockerenv|etc\/(?:hosts|hostname|resolv\.conf|localtime|mtab))$/;
 
 /** Prints the mode in hexadecimal, the time of the last write, and the name of each file that it reads from its input. */
 const DESCRIBE = `cd "/proc/$1/root" && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
 
 /**
- * Prints the files with content in the writable layer of a unit of ours. Those of the image whose owner has changed are
- * older than the layer. Empty ones may be mount points.
+ * Prints the type and the name of each change in the writable layers of a service, which outlast its replicas. A
+ * character device marks a deletion. Files of the image whose owner has changed are older than the layer.
  */
-const LIST_LAYER = `for layer in /var/lib/rkt/pods/kept/"$1"/*/; do
+const LIST_LAYERS = `for layer in "$1"@*/*/; do
   [ -d "$layer/upper" ] || continue
-  find "$layer/upper" -type f -size +0 -newermt "@$(stat -c %W "$layer")" -printf '/%P\\0'
+  printf 'd /\\0'
+  find "$layer/upper" -ignore_readdir_race '(' -type c -o -type f,l -newermt "@$(stat -c %W "$layer")" ')' -printf '%y /%P\\0'
 done`;
 
-const FILES_SHOWN = 5;
+const isLoose = (path: string, targets: readonly string[]): boolean =>
+  !isScratchPath(path) &&
+  !DISPOSABLE.test(path) &&
+  !targets.some((target) => isWithin(path, target) || isBelow(target, path));
 
-const isTemporary = (path: string): boolean => isScratchPath(path) || DISPOSABLE.test(path);
+const formatChange = (path: string, isDeleted: boolean): string => (isDeleted ? `${path} (deleted)` : path);
 
 /** @param name of the container or the service @param program copies files out of it */
 export function explainLooseFiles(name: string, files: readonly string[], program: string): string {
-  const more = files.length > FILES_SHOWN ? ` and ${files.length - FILES_SHOWN} more` : "";
-  const list = files.slice(0, FILES_SHOWN).join(", ") + more;
-  return `${name} has written files outside of its volumes, which would stay behind: ${list}. If they are data, copy them into a volume with ${program}. Then, or if the container creates them again, add --forget-data ${quoteShellWord(name)}`;
+  return `${name} has changed files outside of its volumes, and these changes would be lost: ${files.join(", ")}. Copy any data into a volume with ${program}, and remove deleted files from the image. Then, or if the container repeats these changes when it starts, add --forget-data ${quoteShellWord(name)}`;
 }
 
-/** Returns such files of a replica on this machine. */
-export async function listLayerFiles(unit: string): Promise<string[]> {
-  const paths = (await THIS_MACHINE.run(LIST_LAYER, [unit.replace(/\.service$/, "")])).split("\0");
-  return paths.filter((path) => path !== "" && !isTemporary(path)).toSorted();
+/**
+ * Returns such changes of a service's replicas on this machine, or undefined if none of them has run here.
+ * @param targets the mount points, for which the runtime creates empty files
+ */
+export async function listLayerFiles(
+  service: string,
+  targets: readonly string[],
+  directory = "/var/lib/rkt/pods/kept",
+): Promise<string[] | undefined> {
+  const output = await THIS_MACHINE.run(LIST_LAYERS, [`${directory}/${service}`]);
+  if (output === "") return undefined;
+  const changes = output.split("\0").filter((line) => /^[cfl]/.test(line) && isLoose(line.slice(2), targets));
+  return [...new Set(changes.map((line) => formatChange(line.slice(2), line.startsWith("c"))))].toSorted();
 }
 
-/** Returns such files of one of Docker's containers. */
-export async function listLooseFiles(docker: Computer, container: DockerContainer): Promise<string[]> {
-  const { id, mounts, pid, createdAt } = container;
-  const lines = new Set((await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm));
-  // Each directory is listed in front of its files, also if they were deleted.
+/** Returns the lines of `docker diff`. */
+export async function readChanges(docker: Computer, { id }: DockerContainer): Promise<Set<string>> {
+  return new Set((await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm));
+}
+
+/**
+ * Returns such changes among the lines of `docker diff`. In a stopped container, it cannot tell which ones are harmless.
+ * @param provided further paths that are not the container's own
+ */
+export async function listLooseFiles(
+  docker: Computer,
+  { mounts, pid, createdAt }: DockerContainer,
+  lines: ReadonlySet<string>,
+  provided: readonly string[],
+): Promise<string[]> {
+  const targets = [...mounts.map(({ target }) => target), ...provided];
+  // Each directory is listed before its files.
   const sorted = [...lines].map((line) => `${line.slice(2)}/`).toSorted();
   const paths = sorted
     .filter((path, i) => sorted[i + 1]?.startsWith(path) !== true)
     .map((path) => path.slice(0, -1))
-    .filter((path) => !isTemporary(path) && !lines.has(`D ${path}`))
-    .filter((path) => !mounts.some(({ target }) => isWithin(path, target) || isBelow(target, path)));
-  if (pid === undefined || paths.length === 0) return paths;
-
+    .filter((path) => isLoose(path, targets));
   const input = paths.map((path) => `.${path}\0`).join("");
+  const described = pid === undefined || input === "" ? "" : await docker.run(DESCRIBE, [String(pid)], { input });
   const harmless = new Set<string>();
-  for (const entry of (await docker.run(DESCRIBE, [String(pid)], { input })).split("\0")) {
+  for (const entry of described.split("\0")) {
     const [, mode = "", seconds, path = ""] = /^(\S+) (\S+) \.(.*)$/s.exec(entry) ?? [];
     // Many entrypoints run chown or chmod, which leaves the image's content and its time as they were.
     const isOfImage = lines.has(`C ${path}`) && 1_000 * (Number(seconds) + 1) <= Date.parse(createdAt);
-    if (!mode.startsWith("8") || isOfImage) harmless.add(path);
+    const isFileOrLink = /^[8a]/.test(mode);
+    if (!isFileOrLink || isOfImage) harmless.add(path);
   }
-  return paths.filter((path) => !harmless.has(path));
+  return paths.filter((path) => !harmless.has(path)).map((path) => formatChange(path, lines.has(`D ${path}`)));
 }

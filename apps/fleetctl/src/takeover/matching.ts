@@ -1,6 +1,7 @@
 // Finds out what corresponds to each of Docker's mounts. Mount points decide that, because names can differ. These functions are pure.
 import { posix } from "node:path";
 import { nameOf } from "@keelson/compose";
+import { overlap } from "@keelson/services/definition";
 import { isBelow, isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import type { DockerContainer, DockerMount, Inventory } from "./inventory.ts";
 import type { Replica, ReplicaMount } from "./replicas.ts";
@@ -100,6 +101,16 @@ function leaveOutIncluded(pairs: readonly Pair[]): Pair[] {
     .filter((pair) => !pairs.some((outer) => includes(outer, pair)))
     .toSorted((a, b) => (a.ofKeelson < b.ofKeelson ? -1 : 1));
 }
+
+/** Reports whether one of some containers may write to a path, or to a part of it. */
+export const isWritten = (path: string, containers: readonly DockerContainer[]): boolean =>
+  containers.some(({ mounts }) =>
+    mounts.some(({ source, isWritable }) => isWritable && source && source !== "/" && overlap(source, path)),
+  );
+
+/** Reports whether a pair is the user's own files, which containers only read. They are compared, and never copied. */
+export const isOnlyRead = ({ ofDocker, ofKeelson }: Pair, containers: readonly DockerContainer[]): boolean =>
+  !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)) && !isWritten(ofDocker, containers);
 
 /** Returns the running containers that can write to some of the data. A mount of the whole computer, as monitoring programs have, does not count. */
 export function listWriters(containers: readonly DockerContainer[], pairs: readonly Pair[]): DockerContainer[] {

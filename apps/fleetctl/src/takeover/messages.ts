@@ -1,9 +1,10 @@
 // What a takeover says at its end.
 import type { Definition } from "@keelson/services/definition";
 import { publishedPorts } from "@keelson/unit";
+import { isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
 import { hasFiles, probe } from "./paths.ts";
-import { locateBackups } from "./record.ts";
+import { locateBackups, type TakeoverRecord } from "./record.ts";
 import type { Site } from "./site.ts";
 
 export const UNDECIDED =
@@ -16,11 +17,20 @@ async function describeBackups({ project }: Site): Promise<string> {
     : "";
 }
 
-export async function describeSuccess(site: Site, services: readonly Definition[]): Promise<string> {
+export async function describeSuccess(
+  site: Site,
+  services: readonly Definition[],
+  record: TakeoverRecord,
+): Promise<string> {
   const publishing = services.filter(({ options }) => publishedPorts(options).length > 0).map(({ name }) => name);
   const pause = `As under Docker, an update of ${publishing.join(" or ")} interrupts its ports. To avoid that for a service that mounts nothing, give its ports to the cluster's proxy with mode: ingress.\n`;
   const done = `${site.project} now runs on Keelson. Docker keeps its stopped containers and its old volumes, which no job should read any more.\n`;
-  return (publishing.length > 0 ? pause : "") + (await describeBackups(site)) + done;
+  const moved = (record.origin?.paths ?? [])
+    .filter(({ path }) => isWithin(path, PROJECT_DIRECTORY))
+    .map(
+      ({ source, path }) => `${source} is now at ${path}. Edit it there: the services do not use the project's copy.\n`,
+    );
+  return (publishing.length > 0 ? pause : "") + moved.join("") + (await describeBackups(site)) + done;
 }
 
 export async function describeReturn(site: Site): Promise<string> {

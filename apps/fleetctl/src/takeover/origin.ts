@@ -1,15 +1,15 @@
 // Says where the services will find the directories and files that Docker's containers have mounted.
 import { resolve } from "node:path";
 import { locateCopy, nameOf, nameSource, type Origin, type Project } from "@keelson/compose";
-import { overlap } from "@keelson/services/definition";
 import { digestFiles } from "../deploy/digest.ts";
 import { type DockerContainer, type DockerMount, isInDataRoot } from "./inventory.ts";
+import { isWritten } from "./matching.ts";
 import type { StoredOrigin } from "./record.ts";
 import type { Replica } from "./replicas.ts";
 
 /**
  * Returns all paths that Docker has mounted. On the same server they stay where they are. From another one, those are
- * copied that have writable parts, and deploys send the rest.
+ * copied that have writable parts, and the rest is used in the project's directory here.
  */
 export function listOriginPaths(
   project: Project,
@@ -17,15 +17,14 @@ export function listOriginPaths(
   isElsewhere: boolean,
 ): Origin {
   const paths = new Map<string, string>();
-  const writable = containers.flatMap(({ mounts }) => mounts).filter(({ isWritable }) => isWritable);
-  const written = listSources(writable).filter((path) => path !== "/");
   // A container that is left over from another directory must not decide.
   const sorted = containers.toSorted((a, b) => Number(a.isRunning) - Number(b.isRunning));
   for (const container of sorted.filter(({ isOneOff }) => !isOneOff))
     for (const path of listSources(container.mounts)) {
       const source = nameSource(container.directory ?? project.directory, path);
       if (!isElsewhere) paths.set(source, path);
-      else if (written.some((other) => overlap(other, path))) paths.set(source, locateCopy(project.name, source));
+      else if (isWritten(path, containers)) paths.set(source, locateCopy(project.name, source));
+      else paths.set(source, resolve(project.directory, source));
     }
   return {
     paths: [...paths].map(([source, path]) => ({ source, path })),

@@ -14,8 +14,9 @@ elif [ -n "$(ls -AU "$path" | head -c 1)" ]; then kind=directory; else kind='emp
 if mountpoint -q "$path"; then mount=1; fi
 printf '%s\\0' "$path" "$kind" "$mount"`;
 
+/** Files that are larger than $2 count by their sizes. */
 const CHECKSUM = `if [ -f "$1" ]; then sha256sum <"$1"; exit; fi
-{ if [ -d "$1" ]; then cd "$1"; find -L . -type f -exec sha256sum {} +; fi; } | LC_ALL=C sort | sha256sum`;
+{ if [ -d "$1" ]; then cd "$1"; find -L . -type f '(' -size "+$2" -printf '%s %p\\n' -o -exec sha256sum {} + ')'; fi; } | LC_ALL=C sort | sha256sum`;
 
 /** Returns what a computer has at a path. @throws CommandError */
 export async function probe(computer: Computer, given: string): Promise<Probe> {
@@ -25,7 +26,12 @@ export async function probe(computer: Computer, given: string): Promise<Probe> {
 
 export const hasFiles = ({ kind }: Probe): boolean => kind === "file" || kind === "directory";
 
-/** Reports whether a path of Docker's computer has the same names and contents as one of this machine. @throws CommandError */
-export async function hasSameFiles(docker: Computer, theirs: string, ours: string): Promise<boolean> {
-  return (await docker.run(CHECKSUM, [theirs])) === (await THIS_MACHINE.run(CHECKSUM, [ours]));
+/**
+ * Reports whether a path of Docker's computer has the same names and contents as one of this machine.
+ * @param isBulk whether it may be a whole disk, whose large files are compared only by their sizes
+ * @throws CommandError
+ */
+export async function hasSameFiles(docker: Computer, theirs: string, ours: string, isBulk: boolean): Promise<boolean> {
+  const limit = isBulk ? "256k" : "1024G";
+  return (await docker.run(CHECKSUM, [theirs, limit])) === (await THIS_MACHINE.run(CHECKSUM, [ours, limit]));
 }

@@ -1,10 +1,12 @@
 // Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
 import { nameOf, type Project } from "@keelson/compose";
 import { CommandError } from "../io.ts";
-import { checkAccess } from "./access.ts";
+import { checkAccess, isPublic } from "./access.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
-import { explainLooseFiles, listLooseFiles } from "./loose-files.ts";
+import { checkDockerHostNames, checkGateways } from "./identity.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { explainLooseFiles, listLooseFiles, readChanges } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
@@ -22,6 +24,8 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkSettings(situation, findings);
   const data = await planData(situation, findings);
   await checkLooseFiles(situation, findings);
+  await checkDockerHostNames(situation, findings);
+  await checkGateways(situation, findings);
   await checkAccess(situation, findings);
   findings.check();
   return { ...data, steps: findings.steps };
@@ -49,7 +53,21 @@ export function requireContainers(site: Site, project: Project, docker: DockerPr
   findings.check();
 }
 
+/** The exit codes after SIGKILL and SIGTERM. */
+const STOPPED_CODES = [137, 143];
+
+/** Reports whether a container is stopped, and is not a task that has finished. */
+const isHeldBack = (container: DockerContainer): boolean =>
+  !container.isRunning &&
+  (/^(?:always|unless-stopped)$/.test(container.restart) ||
+    STOPPED_CODES.includes(container.exitCode) ||
+    isPublic(container));
+
 function checkContainers({ project, docker, replicas }: Situation, findings: Findings): void {
+  const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
+  if (successors.some(({ isRunning }) => isRunning))
+    for (const { name } of successors.filter(isHeldBack))
+      findings.refuse(`${name} is stopped, but its service would start. Start it, or give the service a profile`);
   for (const { name, isRunning, isOneOff, service } of docker.containers) {
     if (!isOneOff && replicas.some((replica) => replica.service === nameOf(service))) continue;
     if (isRunning && isOneOff)
@@ -62,15 +80,26 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
   }
 }
 
-async function checkLooseFiles({ site, docker, replicas, forgetData }: Situation, findings: Findings): Promise<void> {
+/**
+ * Returns the lines of `docker diff` that it has judged, by container.
+ * @param judged the result of an earlier call, whose lines it skips
+ */
+export async function checkLooseFiles(
+  { site, docker, replicas, forgetData }: Situation,
+  findings: Findings,
+  judged?: ReadonlyMap<string, ReadonlySet<string>>,
+): Promise<Map<string, Set<string>>> {
+  const changes = new Map<string, Set<string>>();
   for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
-    const { name } = container;
+    const { id, name } = container;
+    const lines = await readChanges(site.docker, container);
+    changes.set(id, lines);
     // Compose copies some secrets and configs into the container.
     const sent = replica.mounts.filter(({ kind }) => kind === "sent").map(({ target }) => target);
-    const files = (await listLooseFiles(site.docker, container)).filter((path) => !sent.includes(path));
+    const files = await listLooseFiles(site.docker, container, lines.difference(judged?.get(id) ?? new Set()), sent);
     if (files.length === 0) continue;
-    if (forgetData.includes(name))
-      findings.plan(`leave the files behind that ${name} has written outside of its volumes`);
+    if (forgetData.includes(name)) findings.plan(`drop the changes that ${name} has made outside of its volumes`);
     else findings.refuse(explainLooseFiles(name, files, "docker cp"));
   }
+  return changes;
 }

@@ -7,23 +7,26 @@ import type { Process } from "./inspected.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
-import type { Situation } from "./situation.ts";
+import type { Comparison } from "./situation.ts";
 
 /** Docker's client gives these to each container if its own settings have a proxy. */
 const OF_CLIENT = /^(?:https?|ftp|no|all)_proxy$/i;
 
-export async function checkSettings({ site, project, docker, replicas }: Situation, findings: Findings): Promise<void> {
+export async function checkSettings(
+  { site, project, docker, replicas }: Comparison,
+  findings: Findings,
+): Promise<void> {
   for (const { container } of listSuccessions(replicas, docker.containers)) {
     const { name, process, imageId } = container;
     for (const file of listUnreadFiles(project, container, site.address !== undefined))
-      findings.refuse(`Docker has started ${name} with ${file}, which this deploy does not read. Name that file, too`);
+      findings.refuse(`Docker has started ${name} with ${file}, which this command does not read. Name that file, too`);
     if (process.Env === undefined) continue;
     const image = (await inspectImage(site.docker, imageId))?.Config;
     const service = project.services.get(container.service);
     const changed = service === undefined || image === undefined ? [] : listChanges(service, process, image ?? {});
     if (changed.length > 0)
       findings.refuse(
-        `${name} differs from this deploy in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, run docker compose up -d first`,
+        `${name} differs from the files here in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, recreate the container with docker compose first`,
       );
   }
 }

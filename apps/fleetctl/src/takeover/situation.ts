@@ -1,16 +1,21 @@
 import type { Project } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
-import type { NewReplica } from "./replicas.ts";
+import type { NewReplica, Replica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
 
-/** Everything from which a takeover is planned. */
-export interface Situation {
+/** The two sides of a project. The checks that apply in both directions need only this. */
+export interface Comparison {
   readonly site: Site;
   readonly project: Project;
   readonly docker: DockerProject;
+  readonly replicas: readonly Replica[];
+  readonly forgetData: readonly string[];
+}
+
+/** Everything from which a takeover is planned. */
+export interface Situation extends Comparison {
   readonly replicas: readonly NewReplica[];
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
-  readonly forgetData: readonly string[];
   readonly skipsBackup?: boolean;
 }

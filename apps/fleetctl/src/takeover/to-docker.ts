@@ -1,36 +1,43 @@
 // `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in place.
 import { posix } from "node:path";
-import type { Project } from "@keelson/compose";
+import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
+import { serviceName } from "@keelson/services/definition";
+import { quoteShellWord } from "@keelson/types";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
 import { checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
+import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
+import { checkOwnHostNames } from "./identity.ts";
 import { explainLooseFiles, listLayerFiles } from "./loose-files.ts";
-import { listWriters, matchData, type Pair } from "./matching.ts";
+import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
-import { hasRunSince, readRecord } from "./record.ts";
-import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
+import { hasRunSince, readRecord, type TakeoverRecord } from "./record.ts";
+import { checkLinks, checkReadFiles } from "./same-files.ts";
+import { checkSettings } from "./settings.ts";
+import { lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
+import type { Comparison } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
-interface Situation {
+interface Situation extends Omit<Comparison, "replicas"> {
   readonly context: Context;
-  readonly site: Site;
-  readonly project: Project;
-  readonly docker: DockerProject;
+  /** The options with which the project was read. */
+  readonly options: ProjectOptions;
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
-  readonly forgetData: readonly string[];
 }
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
 export async function returnToDocker(
   context: Context,
   project: Project,
+  options: ProjectOptions,
   address?: string,
   forgetData: readonly string[] = [],
 ): Promise<number> {
@@ -55,21 +62,28 @@ export async function returnToDocker(
     );
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
-    await handBack(context, site, project, {
+    const situation = { context, options, site, project, docker, services, earlier, forgetData };
+    const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
       address: site.address,
       containers,
-      copies: await planReturn({ context, site, project, docker, services, earlier, forgetData }),
+      copies: await planReturn(situation),
       paths: before?.paths ?? [],
       services: services.map(({ name }) => name),
       origin: before?.origin,
-    });
+    };
+    await handBack(context, site, project, record, () => stopAndCheck(situation));
   }
   for (const { name } of services.filter(({ history, image }) => history?.some((one) => one.image !== image)))
     context.io.err(
       `WARNING: ${name} has changed its image. Pull or build it first, so that Docker starts no older one`,
     );
+  if (services.some(({ stopped }) => stopped === undefined))
+    for (const { name } of services.filter(({ stopped }) => stopped))
+      context.io.err(
+        `WARNING: ${name} was stopped, but docker compose up starts it unless you name the other services`,
+      );
   context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
   );
@@ -92,12 +106,23 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     findings.refuse(`${name} can write to the same data. Stop that container first`);
   checkVolumes(situation, stored, pairs, findings);
   await checkLayers(situation, findings);
+  // docker compose up does not start the containers of services that have left the file.
+  const containers = docker.containers.filter(({ service }) => project.services.has(service));
+  const comparison = { ...situation, docker: { ...docker, containers }, replicas };
   await checkReturningPorts(site, docker.containers, units, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
+    if (site.address !== undefined && isOnlyRead(pair, docker.containers)) continue;
     const copy = await planCopy(site, pair, findings);
-    if (copy !== undefined) copies.set(copy.from, copy);
+    if (copy === undefined) continue;
+    copies.set(copy.from, copy);
+    await checkLinks(comparison, pair, findings);
   }
+  await checkDeployed(context, situation.options, comparison, services, findings);
+  await checkSettings(comparison, findings);
+  await checkReadFiles(comparison, pairs, findings);
+  if (services.length > 0) await checkProjectFiles(comparison, [...copies.values()], findings);
+  await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")
       findings.refuse(`${name} is no longer at ${from}. Bring it back to this machine (see: fleetctl volume list)`);
@@ -131,13 +156,56 @@ function checkVolumes(
       findings.refuse(`${unit} belongs to another project, but uses the same data. Destroy its service first`);
 }
 
-/** Destroying a service deletes what its containers have written outside of their volumes. */
-async function checkLayers({ services, forgetData }: Situation, findings: Findings): Promise<void> {
-  for (const { name, replicas } of services.filter((service) => !forgetData.includes(service.name)))
-    for (const { unit } of replicas) {
-      const files = await listLayerFiles(unit);
-      if (files.length > 0) findings.refuse(explainLooseFiles(name, files, "fleetctl cp"));
-    }
+/** Returns the paths at which a service gets volumes, secrets and configs. */
+function listTargets({ project, docker }: Situation, name: string): string[] {
+  const isOwn = (key: string) => serviceName(project.name, nameOf(key)) === name;
+  const [, service] = project.services.entries().find(([key]) => isOwn(key)) ?? [];
+  const items = ["volumes", "secrets", "configs"].flatMap((key) => service?.peek(key)?.items ?? []);
+  const mounts = docker.containers.filter((one) => isOwn(one.service)).flatMap((one) => one.mounts);
+  return [
+    ...items
+      .flatMap((item) => (item.peek("target") ?? item.peek("source"))?.text ?? [])
+      .map((path) => posix.join("/", path)),
+    ...mounts.map(({ target }) => target),
+  ];
+}
+
+/** Destroying a service deletes what its containers have changed outside of their volumes, even if it is stopped. */
+async function checkLayers(situation: Situation, findings: Findings): Promise<void> {
+  const { context, site, services, forgetData } = situation;
+  const hasOtherMachines = (await context.client.machines()).length > 1;
+  for (const { name, replicas, stopped, job } of services) {
+    if (job !== undefined || forgetData.includes(name)) continue;
+    const files = await listLayerFiles(name, listTargets(situation, name));
+    const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
+    if (files !== undefined && files.length > 0)
+      findings.refuse(explainLooseFiles(name, files, "fleetctl cp while the service runs"));
+    else if (isElsewhere || (files === undefined && stopped !== undefined && hasOtherMachines))
+      findings.refuse(
+        `${name} may have changed files outside of its volumes on another machine, where this command cannot look. If it keeps no data there, add --forget-data ${quoteShellWord(name)}`,
+      );
+  }
+}
+
+/** The copy may have taken hours, and a program may also write files when it stops. @throws CommandError */
+async function stopAndCheck(situation: Situation): Promise<void> {
+  const { context, project } = situation;
+  const running = situation.services.filter((one) => !one.stopped && !one.isOneOff && one.phase !== "destroying");
+  const services = running.map(({ name }) => name);
+  if (services.length === 0) return;
+  await context.services.call("stopProject", { services }, project.name);
+  try {
+    await awaitStop(context, services, { isBlocking: true, attempts: 0 });
+    const findings = new Findings();
+    await checkLayers(situation, findings);
+    findings.check();
+  } catch (error) {
+    context.io.err(
+      `${project.name} stays on Keelson. If it does not start again, run: fleetctl start ${services.join(" ")}`,
+    );
+    await context.services.call("startProject", { services }, project.name);
+    throw error;
+  }
 }
 
 async function planCopy(

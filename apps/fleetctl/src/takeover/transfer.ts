@@ -1,11 +1,13 @@
 // Copies data between Docker and Keelson, in either direction. A copy grows beside its place, and is renamed only when it is complete.
 import { posix } from "node:path";
+import { parseMountTable } from "@keelson/host/proc";
 import { formatErrorChain } from "@keelson/types";
 import {
   copyChanges,
   DisturbedError,
   escapePattern,
   isBelow,
+  isWithin,
   type Listing,
   listFiles,
   preCopy,
@@ -31,10 +33,10 @@ export interface Copy {
 /** Moves $1 to $2 unless it is an empty directory, and prints $2 if it did. */
 const SET_ASIDE = `if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then mv -T "$1" "$2"; sync "\${1%/*}/" "\${2%/*}/"; echo "$2"; fi`;
 
-/** Makes $1 equal to $3 without replacing the directory itself. What it replaces goes to $2, and the user's newer files stay. */
+/** Makes $1 equal to $3 without replacing the directory itself. What it replaces goes to $2. */
 const MERGE = `[ -e "$3" ] || exit 0
 to=$1 aside=$2 incoming=$3; shift 3
-rsync -aAXH --numeric-ids --modify-window=-1 --update --delete --backup --backup-dir="$aside" "$@" "$incoming/" "$to/"
+rsync -aAXH --numeric-ids --modify-window=-1 --checksum --delete --backup --backup-dir="$aside" "$@" "$incoming/" "$to/"
 sync --file-system "$to"; rm -rf --one-file-system "$incoming"
 if [ -e "$aside" ]; then echo "$aside"; fi`;
 
@@ -101,11 +103,14 @@ export class Transfer {
   async install(): Promise<string[]> {
     const script = `[ -e "$3" ] || exit 0\n${SET_ASIDE}\nmkdir -p "\${1%/*}/"; mv -T "$3" "$1"; sync "\${1%/*}/" "\${3%/*}/"`;
     const kept: string[] = [];
+    const mounts = parseMountTable(await this.#target.run("cat /proc/self/mountinfo"));
     for (const copy of this.copies) {
       const aside = this.#beside(copy, `replaced-${formatNow()}`);
-      const excluded = copy.projectFiles?.map((path) => `--exclude=/${escapePattern(path)}`);
-      const args = [copy.to, aside, this.#incomingOf(copy), ...(excluded ?? [])];
-      kept.push((await this.#target.run(excluded === undefined ? script : MERGE, args)).trim());
+      // A rename would take the mounts inside a directory along.
+      const hasMounts = !copy.isFile && mounts.some(({ mount }) => isWithin(mount, copy.to));
+      const excluded = (copy.projectFiles ?? []).map((path) => `--exclude=/${escapePattern(path)}`);
+      const args = [copy.to, aside, this.#incomingOf(copy), ...excluded];
+      kept.push((await this.#target.run(hasMounts || copy.projectFiles ? MERGE : script, args)).trim());
     }
     return kept.filter((path) => path !== "");
   }

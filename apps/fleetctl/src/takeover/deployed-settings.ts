@@ -1,0 +1,95 @@
+// Docker starts from its own files, which may be older than what was deployed since. Going back must not restore a revoked password.
+// So the files here are compared with the cluster, and Docker's containers and files with the files here.
+import { posix } from "node:path";
+import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
+import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";
+import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
+import { serviceName } from "@keelson/services/definition";
+import { formatErrorChain } from "@keelson/types";
+import { isBelow, isWithin } from "@keelson/volumes/copy";
+import { readOrigin } from "../deploy/origin.ts";
+import type { Context } from "../io.ts";
+import type { Findings } from "./findings.ts";
+import { checkSame, locateHere } from "./same-files.ts";
+import type { Comparison } from "./situation.ts";
+import type { Copy } from "./transfer.ts";
+
+/** Returns what a deploy of the files would change in some services, if they kept their images. */
+async function tryDeploy(context: Context, options: ProjectOptions, project: Project, own: readonly ServiceEntity[]) {
+  const { io, env, client, services } = context;
+  const host = { ...io, warn: () => {} };
+  const find = (key: string) => own.find(({ name }) => name === serviceName(project.name, nameOf(key)));
+  const targets = [...project.services.keys()].filter((key) => find(key) !== undefined);
+  if (targets.length === 0) return [];
+  const deployed = readProject(host, env, { ...options, targets, skipsDockerTools: true });
+  const existing = await services.services();
+  const origin = await readOrigin(context, deployed, existing, true);
+  const specs = await readComposeSpecs(deployed, () => client.machines(), existing, await client.features(), origin);
+  const { definitions } = await readDefinitions(host, [], {
+    existing,
+    composeSpecs: specs.filter(({ stem }) => find(stem) !== undefined),
+    image: undefined,
+    isResolving: false,
+    findRunning: async (key) => {
+      const { image, imageConfig } = find(key)?.history.findLast((one) => one.image === find(key)?.image) ?? {};
+      return image === undefined ? undefined : { image, imageConfig };
+    },
+  });
+  return (await services.deploy({ services: definitions, isDryRun: true })).changes;
+}
+
+/** Reports whether a change is more than the start of a stopped service. */
+export function isDifferent({ kind, cause }: ChangesEntity["changes"][number], isStopped: boolean): boolean {
+  if (kind === "settings" && isStopped) return cause.split(", ").length > 1;
+  return kind !== "unchanged" && kind !== "underway";
+}
+
+/** Refuses files that differ from what the cluster runs. */
+export async function checkDeployed(
+  context: Context,
+  options: ProjectOptions,
+  { project, forgetData }: Comparison,
+  services: readonly ServiceEntity[],
+  findings: Findings,
+): Promise<void> {
+  const consent = `${project.name}:settings`;
+  if (forgetData.includes(consent)) return;
+  const remedy = `Docker would start with these files, so get the ones that were deployed, with the same variables, or deploy these first. To use them anyway, add --forget-data ${consent}`;
+  try {
+    const changes = (await tryDeploy(context, options, project, services)).filter((change) =>
+      isDifferent(
+        change,
+        services.some(({ name, stopped }) => name === change.name && stopped),
+      ),
+    );
+    const list = changes.map(({ name, cause }) => `${name} (${cause})`).join(", ");
+    if (list !== "") findings.refuse(`a deploy of the files here would change ${list}. ${remedy}`);
+  } catch (error) {
+    context.io.signal.throwIfAborted();
+    findings.refuse(`the files here cannot be compared with what is deployed: ${formatErrorChain(error)}. ${remedy}`);
+  }
+}
+
+/** Returns the files from which Compose takes variables, secrets and configs. */
+function listInputs({ directory, root, services }: Project): string[] {
+  const ofVariables = services.values().flatMap((service) => service.peek("env_file")?.items ?? []);
+  const defined = ["secrets", "configs"].flatMap((key) => [...(root.peek(key)?.fields.values() ?? [])]);
+  const nodes = [...ofVariables.map((item) => item.peek("path")), ...defined.map((item) => item.peek("file"))];
+  return [`${directory}/.env`, ...nodes.flatMap((node) => node?.filePath ?? [])].map((path) => posix.resolve(path));
+}
+
+/** Refuses if `docker compose up` would read other files than those here, now or after the copies have arrived. */
+export async function checkProjectFiles(comparison: Comparison, copies: readonly Copy[], findings: Findings) {
+  const { project, docker } = comparison;
+  const container = docker.containers.find(({ isOneOff }) => !isOneOff);
+  if (container?.directory === undefined) return;
+  const { directory, files } = container;
+  for (const file of files.map((path) => posix.resolve(directory, path)))
+    await checkSame(comparison, file, locateHere(project, container, file), findings);
+  const here = posix.resolve(project.directory);
+  for (const input of new Set(listInputs(project))) {
+    const theirs = isBelow(input, here) ? posix.join(directory, posix.relative(here, input)) : input;
+    const copy = copies.findLast(({ to }) => isWithin(theirs, to));
+    if (copy !== undefined) await checkSame(comparison, theirs, copy.from + theirs.slice(copy.to.length), findings);
+  }
+}

@@ -1,0 +1,83 @@
+// A container's generated host name, and the address at which it reaches its server, both change in a takeover.
+import { quoteShellWord } from "@keelson/types";
+import { type Computer, THIS_MACHINE } from "./computer.ts";
+import type { Findings } from "./findings.ts";
+import { listSuccessions } from "./matching.ts";
+import type { Comparison } from "./situation.ts";
+
+/** Without `hostname`, Docker names a container after its ID. */
+const GENERATED = /^[\da-f]{12}$/;
+
+const FIND = `name=$1; shift; find -H "$@" -mindepth 1 -name "*$name*" -print -quit 2>/dev/null || :`;
+
+/** The container or service that has written some directories. */
+interface Writer {
+  readonly name: string;
+  readonly hostName: string;
+  readonly paths: readonly string[];
+}
+
+/** RabbitMQ, for example, keeps its queues in `rabbit@HOST`, and starts empty under another name. */
+async function checkHostName(computer: Computer, writer: Writer, forgetData: readonly string[], findings: Findings) {
+  const { name, hostName, paths } = writer;
+  const consent = `${name}:hostname`;
+  if (paths.length === 0 || forgetData.includes(consent)) return;
+  const found = (await computer.run(FIND, [hostName, ...paths])).trim();
+  if (found !== "")
+    findings.refuse(
+      `${found} is named after the host name of ${name}, which would change. Keep that name: write hostname: "${hostName}" in its service. If the application does not need that data, add --forget-data ${quoteShellWord(consent)}`,
+    );
+}
+
+export async function checkDockerHostNames(comparison: Comparison, findings: Findings): Promise<void> {
+  const { site, project, docker, replicas, forgetData } = comparison;
+  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
+    const { name, hostName, service, mounts } = container;
+    if (!GENERATED.test(hostName) || project.services.get(service)?.peek("hostname")?.text === hostName) continue;
+    const isData = (target: string) => replica.mounts.some((one) => one.target === target && one.kind === "data");
+    const paths = mounts.flatMap(({ source, target, isWritable }) => (isWritable && isData(target) && source) || []);
+    await checkHostName(site.docker, { name, hostName, paths }, forgetData, findings);
+  }
+}
+
+/** The same for the way back. */
+export async function checkOwnHostNames(comparison: Comparison, findings: Findings): Promise<void> {
+  const { project, docker, replicas, forgetData } = comparison;
+  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
+    if (!GENERATED.test(container.hostName) || project.services.get(container.service)?.peek("hostname")) continue;
+    const name = `${project.name}-${replica.service}`;
+    const hostName = `${name}-${replica.index}`.replaceAll("_", "-");
+    const paths = replica.mounts.flatMap((mount) => (mount.kind === "data" ? mount.path : []));
+    await checkHostName(THIS_MACHINE, { name, hostName, paths }, forgetData, findings);
+  }
+}
+
+/** Returns the ports on which programs listen at exactly this IPv4 address. @param sockets the text of /proc/net/tcp and its siblings */
+export function listBoundPorts(sockets: string, address: string): number[] {
+  const hex = Buffer.from(address.split(".").map(Number).toReversed()).toString("hex");
+  const listening = new RegExp(`^ *\\d+: (?:0{16}FFFF0000)?${hex}:(\\w+) 0+:0000 `, "gim");
+  return [...new Set(sockets.matchAll(listening).map(([, port = ""]) => Number.parseInt(port, 16)))];
+}
+
+/** Refuses `host-gateway` if it would no longer lead to the same programs. */
+export async function checkGateways({ site, project, docker, replicas }: Comparison, findings: Findings) {
+  for (const { container } of listSuccessions(replicas, docker.containers))
+    for (const { text } of project.services.get(container.service)?.peek("extra_hosts")?.items ?? []) {
+      const host = /^(.+)[=:]host-gateway$/.exec(text)?.[1];
+      if (host === undefined) continue;
+      if (site.address !== undefined) {
+        findings.refuse(
+          `${host} leads ${container.name} to ${site.docker.name}, but would lead to this machine. In extra_hosts, replace host-gateway with the address of the server that it needs, or remove that entry`,
+        );
+        continue;
+      }
+      const output = await site.docker.run('cat "$1" /proc/net/tcp* /proc/net/udp* || :', [container.hostsFile]);
+      const entries = output.split("\n").map((line) => line.split("\t"));
+      const [address] = entries.find(([ip = "", name]) => name === host && !ip.includes(":")) ?? [];
+      const ports = address === undefined ? [] : listBoundPorts(output, address);
+      if (ports.length > 0)
+        findings.refuse(
+          `${container.name} reaches ${host} at ${address}, where a program listens on port ${ports.join(", ")}, but host-gateway would be another address. In extra_hosts, replace host-gateway with ${address}. Before you remove Docker, move that program and that entry to another address`,
+        );
+    }
+}

@@ -1,0 +1,65 @@
+// Checks of files that apply in both directions.
+import { posix } from "node:path";
+import { OF_MACHINE, type Project } from "@keelson/compose";
+import { quoteShellWord } from "@keelson/types";
+import { isBelow, isWithin } from "@keelson/volumes/copy";
+import { THIS_MACHINE } from "./computer.ts";
+import type { Findings } from "./findings.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { isOnlyRead, listSuccessions, type Pair } from "./matching.ts";
+import { hasSameFiles, probe } from "./paths.ts";
+import type { Comparison } from "./situation.ts";
+
+/** Further paths that describe each server, and so differ between two of them. */
+const OF_SERVER = /^\/(?:var\/log|etc\/(?:timezone|hostname|os-release)|var\/lib\/docker)(?:\/|$)/;
+
+/** Returns the path in the project here that corresponds to a path in Docker's project. */
+export const locateHere = (project: Project, { directory }: DockerContainer, path: string): string =>
+  directory === undefined ? path : posix.resolve(project.directory, posix.relative(directory, path));
+
+/** Refuses a file or directory that is not copied, unless both sides have the same. It may contain a revoked password. */
+export async function checkSame(
+  { site, forgetData }: Comparison,
+  theirs: string,
+  ours: string,
+  findings: Findings,
+  isBulk = false,
+) {
+  if ((site.address === undefined && theirs === ours) || forgetData.includes(theirs)) return;
+  if (!(await hasSameFiles(site.docker, theirs, ours, isBulk)))
+    findings.refuse(
+      `Docker's ${theirs} on ${site.docker.name} differs from ${ours} here. Copy the current one over the other. If they are meant to differ, add --forget-data ${quoteShellWord(theirs)}`,
+    );
+}
+
+/** Compares the files that containers only read, and those that a deploy sends. */
+export async function checkReadFiles(comparison: Comparison, pairs: readonly Pair[], findings: Findings) {
+  const { project, docker, replicas } = comparison;
+  const carried = pairs.filter((pair) => !isOnlyRead(pair, docker.containers));
+  for (const { container, replica } of listSuccessions(replicas, docker.containers))
+    for (const { source, target, isVolume, isWritable } of container.mounts) {
+      if (source === undefined || isVolume || OF_MACHINE.test(source) || OF_SERVER.test(source)) continue;
+      const { kind, path } = replica.mounts.find((one) => one.target === target) ?? {};
+      const isCarried = kind !== "sent" && carried.some(({ ofDocker }) => isWithin(source, ofDocker));
+      if (isCarried || kind === undefined || kind === "temporary" || (isWritable && kind !== "sent")) continue;
+      await checkSame(comparison, source, path ?? locateHere(project, container, source), findings, kind === "machine");
+    }
+}
+
+/** A copy of a directory contains only the links in it, and so lacks the data of an inner mount that is a link. */
+export async function checkLinks({ site, docker }: Comparison, { ofDocker, ofKeelson }: Pair, findings: Findings) {
+  const sources = docker.containers.flatMap(({ mounts }) => mounts.flatMap(({ source }) => source ?? []));
+  const sides = [
+    [site.docker, ofDocker],
+    [THIS_MACHINE, ofKeelson],
+  ] as const;
+  for (const source of new Set(sources.filter((path) => isBelow(path, ofDocker))))
+    for (const [computer, outer] of sides) {
+      const inner = source.slice(ofDocker.length);
+      const { path } = await probe(computer, outer + inner);
+      if (path !== (await probe(computer, outer)).path + inner)
+        findings.refuse(
+          `${outer}${inner} on ${computer.name} leads through a symbolic link to ${path}, so a copy of ${outer} would lack its data. Mount ${path} by its own path in the file, and apply that change first`,
+        );
+    }
+}
