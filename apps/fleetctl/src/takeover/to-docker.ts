@@ -31,6 +31,8 @@ interface Situation extends Omit<Comparison, "replicas"> {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
+  /** Whether such an attempt has begun to destroy the services, so that their settings can no longer be compared. */
+  readonly isRepeated: boolean;
 }
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
@@ -62,7 +64,7 @@ export async function returnToDocker(
     );
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
-    const situation = { context, options, site, project, docker, services, earlier, forgetData };
+    const situation = { context, options, site, project, docker, services, earlier, isRepeated, forgetData };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
@@ -118,10 +120,12 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     copies.set(copy.from, copy);
     await checkLinks(comparison, pair, findings);
   }
-  await checkDeployed(context, situation.options, comparison, services, findings);
-  await checkSettings(comparison, findings);
-  await checkReadFiles(comparison, pairs, findings);
-  if (services.length > 0) await checkProjectFiles(comparison, [...copies.values()], findings);
+  if (!situation.isRepeated) {
+    await checkDeployed(context, situation.options, comparison, services, findings);
+    await checkSettings(comparison, findings);
+    await checkReadFiles(comparison, pairs, findings);
+    await checkProjectFiles(comparison, [...copies.values()], findings);
+  }
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")
