@@ -37,7 +37,7 @@ const SITE = `services:
     image: box
     init: true
     restart: unless-stopped
-    command: sh -c 'test -e /.dockerenv -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
+    command: sh -c 'test $$(hostname) != site-web-1 -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     ports: ["8080:80"]
     volumes: [/www/anonymous, "./my files:/www/files", /srv/site:/www/absolute]`;
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
