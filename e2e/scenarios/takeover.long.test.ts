@@ -45,7 +45,9 @@ describe.skipIf(reason !== undefined)("an application that runs under Docker", {
     await expectUpload("from-docker");
 
     await expect(sh("fleetctl deploy --no-resolve-image .")).rejects.toThrow(/--from-docker.*--start-empty/s);
-    process.stdout.write(await sh(TAKE_OVER));
+    // PHP keeps the wiki's sessions outside of its volumes.
+    const consent = project === "wiki" ? " --forget-data wiki-dokuwiki-1" : "";
+    process.stdout.write(await sh(TAKE_OVER.trim() + consent));
     expect(await sh("docker ps --quiet")).toBe("");
     await expectUpload("from-docker");
     await eventually("upload from-keelson");

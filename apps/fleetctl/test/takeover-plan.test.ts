@@ -151,6 +151,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   it("refuses data that is named after a generated host name, in both directions", async () => {
     const container = { hostName: "0123456789ab", mounts: [mountOf(`${root}/uploads`, "/data")] };
     const ours = [dataAt("/data", "uploads")];
+    await write("uploads/0123456789ab.pid", "1");
     await plan(container, ours);
     for (const host of ["0123456789ab", "shop-web-1"]) await write(`uploads/mnesia/rabbit@${host}/queue`, "data");
     await expect(plan(container, ours)).rejects.toThrow('hostname: "0123456789ab"');

@@ -8,7 +8,8 @@ import type { Comparison } from "./situation.ts";
 /** Without `hostname`, Docker names a container after its ID. */
 const GENERATED = /^[\da-f]{12}$/;
 
-const FIND = `name=$1; shift; find -H "$@" -mindepth 1 -name "*$name*" -print -quit 2>/dev/null || :`;
+/** MariaDB, for example, names its PID file after the host. */
+const FIND = `name=$1; shift; find -H "$@" -mindepth 1 -name "*$name*" ! -name '*.pid' ! -type s -print -quit 2>/dev/null || :`;
 
 /** The container or service that has written some directories. */
 interface Writer {
