@@ -73,6 +73,7 @@ export class RegistryView {
   readonly #listeners = new Set<(change: ViewChange) => void>();
   /** The results of {@link listOutdated}, until a machine or an engine changes. */
   readonly #outdated = new Map<Feature, readonly MachineId[]>();
+  #version = 0;
 
   constructor(keys: Keys) {
     this.#keys = keys;
@@ -82,6 +83,11 @@ export class RegistryView {
   onChange(fn: (change: ViewChange) => void): Disposable {
     this.#listeners.add(fn);
     return { [Symbol.dispose]: () => void this.#listeners.delete(fn) };
+  }
+
+  /** A number that grows with each change of the view. @internal */
+  get version(): number {
+    return this.#version;
   }
 
   #announce(change: ViewChange): void {
@@ -346,6 +352,7 @@ export class RegistryView {
     for (const { record } of this.machines()) this.#names.set(record.id, this.nameOf(record.id));
     this.conditions.clear();
     this.#outdated.clear();
+    this.#version++;
     this.#announce({});
     for (const [kind, version] of this.#serviceVersions) this.#serviceVersions.set(kind, version + 1);
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
@@ -357,6 +364,7 @@ export class RegistryView {
   apply(key: string, entry: Entry | undefined): Topic | undefined {
     const [kind, name, leaf, more] = key.slice(this.#keys.prefix.length).split("/");
     if (name === undefined || name === "") return undefined;
+    this.#version++;
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);

@@ -1,5 +1,5 @@
 import { Prng, SimClock } from "@keelson/testkit";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { readSituation } from "../../backups/situation.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
 import { assessCertificate, listClusterFindings } from "./cluster.ts";
@@ -54,6 +54,16 @@ it.each<[string, (cluster: TestCluster) => unknown, object[]]>([
   const cluster = new TestCluster().run();
   change(cluster);
   expect(find(cluster)).toMatchObject(expected);
+});
+
+it("assesses the replicas again only when the cluster has changed", () => {
+  const cluster = new TestCluster().run();
+  expect(find(cluster)).toEqual([]);
+  const readUnits = vi.spyOn(cluster.view.fleet, "unitsAfter");
+  expect(find(cluster)).toEqual([]);
+  expect(readUnits).not.toHaveBeenCalled();
+  cluster.report(UNIT, CRASH);
+  expect(find(cluster)).toMatchObject([{ type: "CrashLooping" }]);
 });
 
 it.each([

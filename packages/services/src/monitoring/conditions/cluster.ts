@@ -5,6 +5,7 @@ import { listReceiverConditions } from "@keelson/notifications";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
+import { memoize } from "@keelson/types";
 import type { CertificateEntity } from "../../api/entities.ts";
 import { listClusterProblems, listVolumeProblems, type Problem } from "../../backups/core/health.ts";
 import { WEEK_MS } from "../../backups/core/policy.ts";
@@ -21,20 +22,31 @@ import { assessReplicas, isDown } from "./replicas.ts";
 /** Time for the first order of a certificate. */
 const ORDER_MS = 600_000;
 
-export function listClusterFindings(situation: Situation): Finding[] {
-  const { view, nowMs } = situation;
+/** Every machine lists the conditions every few seconds, so it assesses the services again only when the view has changed. */
+const assessServices = memoize((view: ServiceView, _version: number) => {
   const services = [...view.all("service").values()].filter(
     ({ phase, isStopped }) => phase !== "destroying" && !isStopped,
   );
   const ofReplicas = services.flatMap((record) => assessReplicas(view, record));
   const down = ofReplicas.map(({ name }) => name).filter((name) => isDown(view, name));
+  return {
+    outcomes: services.flatMap((record) => assessOutcome(view, record)),
+    replicas: ofReplicas.map((one) => nameDependencies(view, one, down)),
+    certificates: certificateEntities(view),
+    maintenance: listMaintenanceFindings(view),
+  };
+});
+
+export function listClusterFindings(situation: Situation): Finding[] {
+  const { view, nowMs } = situation;
+  const { outcomes, replicas, certificates, maintenance } = assessServices(view, view.fleet.version);
   return [
-    ...services.flatMap((record) => assessOutcome(view, record)),
-    ...ofReplicas.map((one) => addRescue(situation, nameDependencies(view, one, down))),
-    ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
+    ...outcomes,
+    ...replicas.map((one) => addRescue(situation, one)),
+    ...certificates.flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
     ...listReceiverConditions(view),
-    ...listMaintenanceFindings(view),
+    ...maintenance,
     ...listBarredFindings(view),
     ...listNetworkFindings(view),
   ];

@@ -65,7 +65,7 @@ export function assessReplicas(view: ServiceView, record: ServiceRecord): Findin
   ];
 }
 
-/** Every machine assesses every service every few seconds, so the usual case must be cheap. */
+/** While the cluster changes, every machine assesses every service every few seconds, so the usual case must be cheap. */
 function areAllReady(view: ServiceView, service: string): boolean {
   for (const unit of instancesOf(view, service)) {
     const state = readCurrentState(view, unit);
