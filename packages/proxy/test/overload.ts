@@ -9,6 +9,7 @@ import { connect as connectTls } from "node:tls";
 import { scaled } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { WORKER_SOCKET } from "../src/core/frontends.ts";
+import { CAPACITY } from "../src/core/limits.ts";
 import { SUSPICIOUS_REQUESTS } from "../src/core/overload.ts";
 import { KEYS, type Lab, type LabMachine } from "./lab.ts";
 import { answers, applyService, ask, markTest, type Replica, send, startReplica } from "./traffic.ts";
@@ -22,11 +23,11 @@ const ENTRIES = [
 ] as const;
 
 /** Returns one column of the statistics of a proxy's HTTP backends for `web`, from the rows of a server or of `BACKEND`. */
-async function readColumn({ options }: LabMachine, server: string, column: string): Promise<number[]> {
+async function readColumn({ options }: LabMachine, server: string, column: string, kind = ""): Promise<number[]> {
   const csv = await text(connect(`${options?.directory}/${WORKER_SOCKET}`).end("show stat\n"));
   const rows = csv.split("\n").map((line) => line.split(","));
   const index = rows[0]?.indexOf(column) ?? -1;
-  return rows.filter((row) => row[0]?.endsWith("-web-h0") && row[1] === server).map((row) => Number(row[index]));
+  return rows.filter((row) => row[0]?.endsWith(`${kind}-web-h0`) && row[1] === server).map((row) => Number(row[index]));
 }
 
 async function countWaiting(lab: readonly LabMachine[]): Promise<number> {
@@ -65,7 +66,10 @@ export function describeOverload(lab: () => Lab): void {
   const congest = async (caller: LabMachine, replica: Replica) => {
     replica.stall();
     const sent = Array.from({ length: 2 * SUSPICIOUS_REQUESTS }, () => ask(caller));
-    await expect.poll(() => readColumn(replica.machine, "r1", "slim"), PATIENTLY).toContain(1);
+    const readLimit = () => readColumn(replica.machine, "r1", "slim", caller === replica.machine ? "here" : "at");
+    await expect
+      .poll(async () => (await readLimit()).some((limit) => limit > 0 && limit < CAPACITY.peers), PATIENTLY)
+      .toBe(true);
     return sent;
   };
 
@@ -93,7 +97,8 @@ export function describeOverload(lab: () => Lab): void {
     const caller = lab()[entry];
     const replica = await deploy(caller);
     const before = (await caller.proxy.traffic()).get("web")?.refused ?? 0;
-    const sent: Promise<unknown>[] = await congest(caller, replica);
+    replica.state.workMs = 50;
+    const sent: Promise<unknown>[] = [];
     const refusals: unknown[] = [];
     const sendNext = async () => {
       const [path, socket] = [`/later-${sent.length}`, await caller.connect(caller.ingressPort)];
@@ -102,21 +107,37 @@ export function describeOverload(lab: () => Lab): void {
       const body = await text(response);
       if (response.statusCode !== 200) refusals.push({ status: response.statusCode, body, ...response.headers });
     };
-    const timer = setInterval(() => sent.push(sendNext()), 50);
+    const timer = setInterval(() => sent.push(sendNext()), 15);
     await expect
       .poll(() => refusals.length, PATIENTLY)
       .toBeGreaterThan(0)
       .finally(() => clearInterval(timer));
-    replica.resume();
+    replica.state.workMs = 0;
     await Promise.all(sent);
 
     expect(refusals[0]).toMatchObject({ status: 503, "retry-after": "1", body: "the service is overloaded\n" });
     expect(Object.keys(refusals[0] ?? {}).filter((name) => name.startsWith("x-fleet"))).toEqual([]);
     expect((await caller.proxy.traffic()).get("web")?.refused).toBe(before + refusals.length);
     const order = replica.seen.flatMap(({ url = "" }) => (url.startsWith("/later-") ? Number(url.slice(7)) : []));
-    // The fifth request has waited behind many later ones.
-    expect(order.indexOf(Math.min(...order) + 4)).toBeGreaterThan(10);
+    const countOvertakers = (id: number, i: number) => order.slice(0, i).filter((other) => other > id + 50).length;
+    expect(Math.max(...order.map(countOvertakers))).toBeGreaterThan(0);
     await expect.poll(() => answers(caller), PATIENTLY).toEqual(["b"]);
+  });
+
+  it.each([
+    ["a fixed number of clients", { workMs: 50 }, "/"],
+    ["a replica whose health page has become slow", { healthMs: 1_500 }, "/wait-300"],
+  ])("refuses nothing to %s", async (_, state, path) => {
+    const caller = lab()[1];
+    const replica = await deploy(caller);
+    Object.assign(replica.state, state);
+    const end = AbortSignal.timeout(6_000);
+    const results = new Set<string>();
+    const keepAsking = async () => {
+      while (!end.aborted) results.add(await ask(caller, { path, method: "POST" }));
+    };
+    await Promise.all(Array.from({ length: 40 }, keepAsking));
+    expect([...results]).toEqual(["b"]);
   });
 
   it.each(ENTRIES)("limits neither long requests nor WebSockets of a responsive replica, %s", async (_, entry) => {

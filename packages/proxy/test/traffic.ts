@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, type RequestOptions, request, type 
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
 import { EMPTY, KEYS, type LabMachine } from "./lab.ts";
@@ -14,17 +15,21 @@ export const ADDRESS = "240.1.1.0";
 /** Marks the requests of the running test. One that an earlier test has abandoned can reach a replica much later, when a proxy retries it. */
 export const markTest = (): string => hash("sha256", expect.getState().currentTestName ?? "").slice(0, 8);
 
-/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. `stall` makes all requests wait. */
+/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. `stall` makes all requests wait, and with `workMs` they take turns. */
 export async function startReplica(machine: LabMachine, name: string, port = 0) {
   const [held, seen, sockets] = [[] as ServerResponse[], [] as IncomingMessage[], new Set<Socket>()];
-  const state = { healthStatus: 200, checks: 0, connections: 0 };
+  const state = { healthStatus: 200, checks: 0, connections: 0, workMs: 0, healthMs: 0 };
+  let worker = Promise.resolve();
   const ownMark = markTest();
   let turn = Promise.withResolvers<void>();
   turn.resolve();
   const http = createServer(async (incoming, response) => {
     await turn.promise;
+    if (state.workMs > 0) await (worker = worker.then(() => delay(state.workMs)));
     if ((incoming.headers["x-test"] ?? ownMark) !== ownMark) return void response.end(name);
     if (incoming.url === "/up") state.checks++;
+    if (incoming.url === "/up" && state.healthMs > 0) await delay(state.healthMs);
+    if (incoming.url?.startsWith("/wait-")) await delay(Number(incoming.url.slice(6)));
     if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
     seen.push(incoming.resume());
     if (incoming.url === "/slow") held.push(response);

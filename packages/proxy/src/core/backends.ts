@@ -1,7 +1,7 @@
 import { ONWARD_SETTING } from "./fallbacks.ts";
 import { formatLimit, formatQueue } from "./limits.ts";
 import { listLocalHopSettings, mayHopLocally } from "./local-hop.ts";
-import { CALLER_SETTINGS, listPeerLimits, listReplicaLimits, PEER_OPTION } from "./overload.ts";
+import { listCallerSettings, listPeerLimits, listReplicaLimits, PEER_OPTION } from "./overload.ts";
 import { listProbeSettings } from "./probes.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { formatMachineChoice, listReplicaChoice } from "./sticky.ts";
@@ -125,12 +125,18 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       // First, so that a replica accepts traffic before it gets any.
       {
         name: `open-${own}`,
-        settings: [...mode, ...localSettings(service, route, "open")],
+        settings: [...mode, ...localSettings(service, route, "open", directory)],
         servers: replicas(service, route, "open"),
       },
       {
         name: `at-${own}`,
-        settings: [...mode, ...limits, ...localSettings(service, route, "at"), "option allbackups", ONWARD_SETTING],
+        settings: [
+          ...mode,
+          ...limits,
+          ...localSettings(service, route, "at", directory),
+          "option allbackups",
+          ONWARD_SETTING,
+        ],
         servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
       },
       {
@@ -169,7 +175,7 @@ function defineLocalHop(service: ProxiedService, route: Route, directory: string
 /** A timeout takes the replica out of traffic, although its listen queue may only be full of the requests that were held. */
 const formatConnectTimeout = ({ isSingle }: ProxiedService): string => `timeout connect ${isSingle === true ? 30 : 5}s`;
 
-function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind): string[] {
+function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind, directory: string): string[] {
   const { healthPath, healthHost = "localhost" } = service;
   const { timeoutMs } = service.healthCheck ?? DEFAULT_HEALTH_CHECK;
   const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host ${healthHost}`];
@@ -179,7 +185,7 @@ function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind):
     ...(kind === "open" || timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs
       ? []
       : [`timeout check ${formatTime(timeoutMs)}`]),
-    ...(isHttp(id) ? [...CALLER_SETTINGS, ...FINAL_STATUS_SETTINGS] : []),
+    ...(isHttp(id) ? [...listCallerSettings(service, directory), ...FINAL_STATUS_SETTINGS] : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
     ...(kind === "at" && id === "h0" && healthPath !== undefined ? check : []),
     ...(service.isSticky === true && id === "h0" ? listReplicaChoice(service.name) : []),

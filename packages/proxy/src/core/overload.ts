@@ -8,7 +8,7 @@
 // The scripts run only for backends that are busy, so an idle proxy does no work for them.
 import { CAPACITY, calculateQueueLength } from "./limits.ts";
 import { MAY_RETRY } from "./retries.ts";
-import { isHttp, type ProxiedService, type RouteId } from "./table.ts";
+import { DEFAULT_HEALTH_CHECK, isHttp, type ProxiedService, type RouteId } from "./table.ts";
 
 /** The backends that the scripts are watching. The file is always empty, because only the scripts add entries. */
 export const WATCHED_MAP = "watched.map";
@@ -64,7 +64,8 @@ export function listReplicaLimits(service: ProxiedService, id: RouteId, director
   const hasProbe = id === "h0" && healthPath !== undefined && isGrpc !== true;
   if (!isHttp(id) || (!hasProbe && maxConnections === undefined)) return [];
   const ceiling = maxConnections ?? CAPACITY.peers;
-  const action = hasProbe ? `watch-replicas ${healthPath} ${healthHost} ${ceiling}` : "watch-queue";
+  const timeoutS = Math.ceil((service.healthCheck ?? DEFAULT_HEALTH_CHECK).timeoutMs / 1_000);
+  const action = hasProbe ? `watch-replicas ${healthPath} ${healthHost} ${timeoutS} ${ceiling}` : "watch-queue";
   const watch = formatWatch(action, Math.min(SUSPICIOUS_REQUESTS, ceiling), directory);
   if (maxConnections === undefined) return [watch, "timeout queue 30s", ...QUEUE_SETTINGS];
   const bound = `http-request set-var(txn.refused) bool(true) if { queue ge ${calculateQueueLength(maxConnections)} }`;
@@ -72,8 +73,9 @@ export function listReplicaLimits(service: ProxiedService, id: RouteId, director
 }
 
 /** Settings of a backend that serves other proxies. A retry of a refusal would only add to the overload, so its status is final. See retries.ts. */
-export const CALLER_SETTINGS: readonly string[] = [
-  `http-response set-header ${QUEUE_HEADER} waiting if { queue gt 0 }`,
+export const listCallerSettings = ({ maxConnections }: ProxiedService, directory: string): string[] => [
+  `http-response set-header ${QUEUE_HEADER} waiting if { queue gt 0 }` +
+    (maxConnections === undefined ? ` { be_name,map(${directory}/${WATCHED_MAP}) -m str announced }` : ""),
   `http-after-response set-header ${QUEUE_HEADER} full if { var(txn.refused) -m found }`,
   `http-after-response set-var(txn.final) status if { var(txn.refused) -m found } ${MAY_RETRY}`,
 ];

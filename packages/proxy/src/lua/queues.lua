@@ -5,14 +5,18 @@ local TICK_MS = 100
 local CALM_MS = 5000
 -- The interval at which rates are measured, and the part of the best rate that remains after each interval.
 local RATE_MS, RATE_DECAY = 500, 0.9
--- A queue is long if it holds the work of this time. A shortage of processor time gets more patience, because it usually comes from a deploy, and ends
--- before a client leaves.
-local LONG_MS = { usual = 1000, short_of_processor = 4000 }
+-- A growing queue is long if it holds the work of this time. A shortage of processor time gets more patience, because it usually comes from a deploy,
+-- and ends before a client leaves. A queue that does not grow comes from a fixed number of clients, such as a batch job, or from a pause that is over.
+local LONG_MS = { usual = 1000, short_of_processor = 4000, not_growing = 10000 }
+-- A queue grows if its backend has gained this share of its requests, and at least `requests`, in both halves of the last ticks. One jump is no growth.
+local GROWTH = { ticks = 30, share = 0.1, requests = 4 }
+-- A backend that finishes nothing for this time is stalled. Refusals would not help it, so its queue counts as new when it moves again.
+local STALL_MS = 1000
 -- A queue is also long if its clients leave at this rate, compared with the rate of finished requests, and at least at `per_ms`.
 local LEAVING = { share = 0.1, per_ms = 0.003 }
 -- The length of a queue is not judged before it has existed for this time, which its rate needs to be known.
 local YOUNG_MS = 1000
--- A long queue overflows if it has not been empty for `after_ms`, and holds at least `requests`.
+-- A long queue overflows at the age of `after_ms`, if it holds at least `requests`.
 local OVERFLOW = { after_ms = 3000, requests = 20 }
 -- A queue that has overflowed may hold only the work of `length_ms`, until it has stayed below that for `for_ms`.
 local SHEDDING = { length_ms = 500, for_ms = 2000 }
@@ -68,16 +72,33 @@ local function read_slots(slots, now_ms)
   return used
 end
 
-local function is_long(watch, now_ms)
-  if watch.waiting <= SETTINGS.peer_floor or now_ms - watch.empty_ms < YOUNG_MS then return false end
-  local is_patient = PROCESSOR.is_short and not watch.room
-  if watch.waiting > watch.rate * (is_patient and LONG_MS.short_of_processor or LONG_MS.usual) then return true end
-  return watch.leaving.rate > math.max(LEAVING.per_ms, LEAVING.share * watch.rate)
+local function is_growing(watch, requests, now_ms)
+  if now_ms - watch.since_ms < YOUNG_MS / 2 then watch.counts = {} end
+  local counts = watch.counts
+  table.insert(counts, requests)
+  if #counts > GROWTH.ticks then table.remove(counts, 1) end
+  local middle = counts[(#counts + 1) // 2]
+  return math.min(middle - counts[1], requests - middle) >= math.max(GROWTH.requests, GROWTH.share * requests)
 end
 
--- A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then get a class of their own.
-local function order_queue(watch, now_ms)
+local function choose_patience_ms(watch)
+  if watch.room then return LONG_MS.usual end
+  if not watch.is_growing then return LONG_MS.not_growing end
+  return PROCESSOR.is_short and LONG_MS.short_of_processor or LONG_MS.usual
+end
+
+local function is_long(watch, now_ms)
+  if watch.waiting <= SETTINGS.peer_floor then return false end
+  if watch.leaving.rate > math.max(LEAVING.per_ms, LEAVING.share * watch.rate) then return true end
+  return now_ms - watch.since_ms >= YOUNG_MS and watch.waiting > watch.rate * choose_patience_ms(watch)
+end
+
+-- `since_ms` is the time from which a queue's age counts. A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then get a class of their own.
+local function order_queue(watch, requests, now_ms)
+  local is_stalled = now_ms - watch.moved_ms >= STALL_MS
   if watch.waiting == 0 then watch.empty_ms = now_ms end
+  if watch.waiting == 0 or is_stalled then watch.since_ms = now_ms end
+  watch.is_growing = is_growing(watch, requests, now_ms)
   watch.is_long = is_long(watch, now_ms)
   watch.class = watch.is_long and watch.class > FIRST_CLASS + 1 and watch.class - 1 or 0
 end
@@ -85,7 +106,7 @@ end
 -- Sets `watch.room`, the length from which a queue refuses requests. It is nil without an overload.
 local function bound_queue(watch, now_ms)
   local room = math.max(SETTINGS.peer_floor, watch.rate * SHEDDING.length_ms)
-  local is_standing = now_ms - watch.empty_ms >= OVERFLOW.after_ms
+  local is_standing = now_ms - watch.since_ms >= OVERFLOW.after_ms
   local is_overflowing = watch.is_long and is_standing and watch.waiting >= OVERFLOW.requests
   if is_overflowing or (watch.room and watch.waiting >= room) then watch.full_ms = now_ms end
   local is_shedding = watch.full_ms and math.abs(now_ms - watch.full_ms) < SHEDDING.for_ms
@@ -110,9 +131,10 @@ local function step(watch, now_ms)
   PROCESSOR.look(now_ms)
   QUEUES.measure_rate(watch, finished, now_ms)
   QUEUES.measure_rate(watch.leaving, stats.stot - stats.scur - stats.dreq - finished, now_ms)
-  order_queue(watch, now_ms)
+  if finished > (watch.credited or finished) then watch.moved_ms = now_ms end
+  order_queue(watch, stats.scur, now_ms)
   bound_queue(watch, now_ms)
-  watch.is_crowded = watch.waiting >= CROWD and finished > (watch.credited or finished)
+  watch.is_crowded = watch.waiting >= CROWD and watch.moved_ms == now_ms
   earn_credit(watch, finished)
   if watch.waiting > 0 or (stats.stot ~= watch.arrived and stats.scur >= SETTINGS.peer_floor) then watch.needed_ms = now_ms end
   watch.arrived = stats.stot
@@ -127,15 +149,21 @@ local function run(watch)
   until math.abs(QUEUES.read_ms() - watch.needed_ms) >= CALM_MS
 end
 
+-- Decides whether a backend tells its callers about its queue, so that they open no more connections.
+function QUEUES.announce(watch, is_announced)
+  if watch.is_announced ~= is_announced then core.set_map(WATCHED_MAP, watch.name, is_announced and "announced" or "quiet") end
+  watch.is_announced = is_announced
+end
+
 -- Starts to watch a backend. `limits.prepare` and `limits.release` are called for each slot at the start and the end, and `limits.adjust` at each tick.
 function QUEUES.watch(name, limits)
   if QUEUES.watches[name] then return end
-  local watch = { name = name, limits = limits, slots = create_slots(name), leaving = { rate = 0 } }
+  local watch = { name = name, limits = limits, slots = create_slots(name), leaving = { rate = 0 }, counts = {} }
   watch.rate, watch.credit, watch.class, watch.streams = 0, 0, 0, 0
-  watch.empty_ms, watch.needed_ms = QUEUES.read_ms(), QUEUES.read_ms()
+  watch.moved_ms, watch.empty_ms, watch.since_ms, watch.needed_ms = 0, QUEUES.read_ms(), QUEUES.read_ms(), QUEUES.read_ms()
   for id, slot in pairs(watch.slots) do limits.prepare(slot, id) end
   QUEUES.watches[name] = watch
-  core.set_map(WATCHED_MAP, name, "yes")
+  QUEUES.announce(watch, false)
   core.register_task(function()
     local is_done, problem = pcall(run, watch)
     if not is_done then core.Warning("the limits of " .. name .. " have failed: " .. tostring(problem)) end
@@ -172,6 +200,8 @@ core.register_action("watch-queue", { "http-req" }, function(txn)
 end)
 
 local function admit(txn, watch)
+  -- The requests that a hold releases are a backlog, and no overload.
+  if txn:get_var("txn.held") then watch.since_ms = QUEUES.read_ms() end
   if is_stream(txn) then
     watch.streams = watch.streams + 1
     txn:set_priority_class(FIRST_CLASS)

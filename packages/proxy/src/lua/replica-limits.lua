@@ -2,89 +2,122 @@
 --
 -- A request for the health page serves as a probe, because it waits in the application's queue like any other. When it is answered, the requests
 -- that were sent before it have left that queue. Those of them that are still open, such as WebSockets, are *settled* and do not count. The limit is
--- the settled requests plus a *window* of new ones, which the replica can work off in a short time.
+-- the settled requests plus a *window* of new ones.
 --
--- A burst would fill the replica for seconds before a probe is late. So the window closes as soon as a probe is not prompt, but it opens again
--- quickly until a late probe has *proven* that there is a queue.
+-- A slow probe is only a suspicion, because the page itself may be slow. So the window starts with the requests that are open, and doubles with each
+-- probe. A queue is *proven* when a larger window has not made the replica finish more requests. Only then does the window shrink.
 
--- The window holds the work of this time, but at least this many requests.
+-- Once a queue is proven, the window holds the work of this time, but at least this many requests.
 local WINDOW_MS, WINDOW_MIN = 200, 2
 -- By how much a probe may exceed its usual time to be prompt, and by how much it must exceed it to be late.
 local PROMPT_MS, LATE_MS = 50, 500
--- The shortest interval between two probes of a replica without a limit.
-local PROBE_MS = 250
-local PROBE_TIMEOUT_S = 10
+-- A doubled window has helped if the rate of the replica has risen by this factor.
+local GAIN_MIN = 1.3
+-- A probe cannot be waiting in a queue if more requests finish than this many times those ahead of it. An event loop may take three turns to answer it.
+local OVERTAKEN = { times = 3, more = 4 }
+-- The intervals between the probes of a replica without a limit. The short one applies if its open requests have grown by half.
+local PROBE_MS = { growing = 250, steady = 2000 }
+-- After a probe, the replica rests for this many times the page's usual time, but for `max_ms` at most.
+local REST = { times = 4, max_ms = 1000 }
 -- A limit is lifted after this time without a waiting request.
 local CALM_MS = 3000
 
-local function ask(replica, request)
+local function ask(replica, page)
   local address, port = replica.server:get_addr():match("^(.*):(%d+)$")
   local socket = core.tcp()
-  socket:settimeout(PROBE_TIMEOUT_S)
-  local is_answered = socket:connect(address, tonumber(port)) and socket:send(request) and socket:receive(1)
+  socket:settimeout(page.timeout_s)
+  local is_answered = socket:connect(address, tonumber(port)) and socket:send(page.request) and socket:receive(1)
   socket:close()
   return is_answered
 end
 
+-- A request whose client has left is no longer open, but the replica may still have it in its queue.
+local function count_finished(stats) return stats.stot - stats.scur - stats.cli_abrt end
+
+local function apply_window(replica, abandoned)
+  local limit = math.max(1, replica.settled + replica.window - abandoned)
+  replica.server:set_maxconn(tostring(math.min(replica.ceiling, limit)))
+end
+
 local function set_window(replica, window)
-  replica.is_proven = window and replica.is_proven
-  replica.window = window and math.min(replica.ceiling, math.floor(window))
-  local limit = window and math.min(replica.ceiling, replica.settled + replica.window) or replica.ceiling
-  replica.server:set_maxconn(tostring(limit))
+  replica.window = math.min(replica.ceiling, math.floor(math.max(WINDOW_MIN, window)))
+  apply_window(replica, 0)
 end
 
--- Returns the window after a probe was answered, or nil for no limit.
-local function choose_window(replica, probe, took_ms)
-  local is_prompt = took_ms <= replica.usual_ms + PROMPT_MS
-  if not replica.is_proven then return not is_prompt and 2 * replica.window or nil end
-  if probe.is_late and not probe.is_alone then return 1 end
-  local window = math.max(WINDOW_MIN, replica.rate * (replica.usual_ms + WINDOW_MS))
-  return is_prompt and math.max(window, 2 * replica.window) or window
+local function lift_limit(replica)
+  replica.window, replica.is_proven, replica.probed_rate = nil, false, 0
+  replica.server:set_maxconn(tostring(replica.ceiling))
 end
 
-local function finish_probe(replica, probe)
-  local stats, took_ms = replica.server:get_stats(), QUEUES.read_ms() - probe.sent_ms
+-- Returns whether a queue is proven after a late probe, during which the replica has finished requests at some rate.
+local function is_proven(replica, probe, stats, rate)
+  -- A window that is worked off so quickly cannot explain a late probe, so the proof must be repeated.
+  if replica.is_proven then return probe.ahead > replica.window end
+  -- There is no point in a larger window if the clients leave already.
+  if stats.cli_abrt - probe.abandoned >= probe.ahead / 2 then return true end
+  return rate > 0 and rate < GAIN_MIN * replica.probed_rate
+end
+
+local function finish_probe(replica, probe, watch)
+  local stats, took_ms = replica.server:get_stats(), math.max(1, QUEUES.read_ms() - probe.sent_ms)
   replica.settled = math.max(0, stats.scur - (stats.stot - probe.started))
-  -- With nothing ahead of it, a probe shows how long the page itself takes, which may have changed.
-  replica.usual_ms = math.max(0, probe.is_alone and took_ms or math.min(replica.usual_ms, took_ms))
-  if replica.window then set_window(replica, choose_window(replica, probe, took_ms)) end
+  replica.usual_ms = math.min(replica.usual_ms, took_ms)
+  if not replica.window then return end
+  local delay_ms, rate = took_ms - replica.usual_ms, (count_finished(stats) - probe.finished) / took_ms
+  if delay_ms > LATE_MS then replica.is_proven = watch.waiting > 0 and is_proven(replica, probe, stats, rate) end
+  replica.probed_rate = rate
+  local short_window = replica.rate * (replica.usual_ms + WINDOW_MS)
+  if replica.is_proven and delay_ms > PROMPT_MS then
+    set_window(replica, short_window)
+  elseif replica.is_proven or (delay_ms > PROMPT_MS and watch.waiting > 0) then
+    set_window(replica, 2 * replica.window)
+  else
+    lift_limit(replica)
+  end
 end
 
-local function start_probe(replica, stats, request, now_ms)
-  local is_alone = replica.window == 1 and stats.scur <= replica.settled + 1
-  local probe = { sent_ms = now_ms, started = stats.stot, is_alone = is_alone }
-  replica.probe, replica.probed_ms = probe, now_ms
+local function start_probe(replica, page, watch, now_ms)
+  local stats = replica.stats
+  local probe = { sent_ms = now_ms, started = stats.stot, finished = count_finished(stats), abandoned = stats.cli_abrt }
+  probe.ahead = stats.scur - replica.settled
+  replica.probe, replica.probed_open = probe, stats.scur
   core.register_task(function()
-    local is_done, is_answered = pcall(ask, replica, request)
-    if is_done and is_answered and replica.probe == probe then finish_probe(replica, probe) end
-    replica.probe = nil
+    local is_done, is_answered = pcall(ask, replica, page)
+    if is_done and is_answered then finish_probe(replica, probe, watch) end
+    replica.probe, replica.probed_ms = nil, QUEUES.read_ms()
   end)
 end
 
-local function await_probe(replica, stats, now_ms)
-  local probe = replica.probe
-  local delay_ms = now_ms - probe.sent_ms - replica.usual_ms
-  if delay_ms > LATE_MS and not probe.is_late then
-    probe.is_late, replica.is_proven, replica.needed_ms = true, true, now_ms
-    set_window(replica, 1)
-  elseif delay_ms > PROMPT_MS and not replica.window then
+local function await_probe(replica, now_ms)
+  local probe, stats = replica.probe, replica.stats
+  local is_overtaken = count_finished(stats) - probe.finished > OVERTAKEN.times * probe.ahead + OVERTAKEN.more
+  local is_slow = now_ms - probe.sent_ms > replica.usual_ms + PROMPT_MS
+  if is_slow and is_overtaken and not replica.is_proven then
+    lift_limit(replica)
+  elseif is_slow and not replica.window then
     replica.needed_ms = now_ms
-    set_window(replica, math.max(WINDOW_MIN, stats.scur - replica.settled))
+    set_window(replica, stats.scur - replica.settled)
+  elseif is_slow then
+    apply_window(replica, stats.cli_abrt - probe.abandoned)
   end
 end
 
-local function adjust_replica(replica, request, watch, now_ms)
+local function needs_probe(replica, now_ms)
+  local open, rested_ms = replica.stats.scur, math.abs(now_ms - replica.probed_ms)
+  if rested_ms < math.min(REST.max_ms, REST.times * replica.usual_ms) or replica.stats.status:match("^DOWN") then return false end
+  if replica.window then return true end
+  local interval_ms = open > 1.5 * replica.probed_open and PROBE_MS.growing or PROBE_MS.steady
+  return open - replica.settled >= SETTINGS.suspicious_requests and rested_ms >= interval_ms
+end
+
+local function adjust_replica(replica, page, watch, now_ms)
   local stats = replica.stats
-  QUEUES.measure_rate(replica, stats.stot - stats.scur, now_ms)
-  replica.settled = math.min(replica.settled, stats.scur)
-  if replica.probe then return await_probe(replica, stats, now_ms) end
-  if stats.status:match("^DOWN") then return end
-  if replica.window and watch.waiting > 0 then replica.needed_ms = now_ms end
-  if replica.window and math.abs(now_ms - replica.needed_ms) >= CALM_MS then set_window(replica, nil) end
-  local is_suspicious = stats.scur - replica.settled >= SETTINGS.suspicious_requests
-  if replica.window or (is_suspicious and math.abs(now_ms - replica.probed_ms) >= PROBE_MS) then
-    start_probe(replica, stats, request, now_ms)
-  end
+  QUEUES.measure_rate(replica, count_finished(stats), now_ms)
+  replica.settled, replica.probed_open = math.min(replica.settled, stats.scur), math.min(replica.probed_open, 2 * stats.scur)
+  if watch.waiting > 0 then replica.needed_ms = now_ms end
+  if replica.probe then return await_probe(replica, now_ms) end
+  if replica.window and math.abs(now_ms - replica.needed_ms) >= CALM_MS then lift_limit(replica) end
+  if needs_probe(replica, now_ms) then start_probe(replica, page, watch, now_ms) end
 end
 
 -- Requests that wait in a backend are passed to a backup server only when one of its connections ends, or when its limit is set.
@@ -94,22 +127,29 @@ local function wake_backups(name)
   end
 end
 
-core.register_action("watch-replicas", { "http-req" }, function(txn, path, host, ceiling)
+core.register_action("watch-replicas", { "http-req" }, function(txn, path, host, timeout_s, ceiling)
   local name = txn.f:be_name()
   local checked = core.backends["at" .. name:match("%-.*")].servers
   local request = "GET " .. path .. " HTTP/1.1\r\nHost: " .. host .. "\r\nConnection: close\r\n\r\n"
+  local page = { request = request, timeout_s = tonumber(timeout_s) }
   QUEUES.watch(name, {
     prepare = function(replica, id)
       replica.ceiling, replica.usual_ms = tonumber(ceiling), checked[id]:get_stats().check_duration or 0
-      replica.rate, replica.settled, replica.probed_ms = 0, 0, 0
+      replica.rate, replica.settled, replica.probed_ms, replica.probed_open, replica.probed_rate = 0, 0, 0, 0, 0
     end,
     adjust = function(watch, replicas, now_ms)
-      for _, replica in ipairs(replicas) do adjust_replica(replica, request, watch, now_ms) end
+      local has_proof = false
+      for _, replica in ipairs(replicas) do
+        adjust_replica(replica, page, watch, now_ms)
+        has_proof = has_proof or replica.is_proven == true
+      end
+      -- Callers that held their requests back would keep a window from filling, and so prevent the proof.
+      QUEUES.announce(watch, has_proof)
       if watch.waiting > 0 and core.backends[name]:get_stats().act == 0 then wake_backups(name) end
     end,
-    release = function(replica) set_window(replica, nil) end,
+    release = lift_limit,
   })
-end, 3)
+end, 4)
 
 -- Returns the replica with the fewest requests that are open or waiting.
 core.register_fetches("least_busy", function(txn)
