@@ -1,7 +1,12 @@
 // The tests of HAProxy's limits under overload. They share the proxies of proxy.slow.test.ts.
 import { once } from "node:events";
 import { request } from "node:http";
-import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type IncomingHttpHeaders,
+  type ServerHttp2Stream,
+} from "node:http2";
 import { type AddressInfo, connect } from "node:net";
 import { Duplex, Readable } from "node:stream";
 import { text } from "node:stream/consumers";
@@ -163,8 +168,9 @@ export function describeOverload(lab: () => Lab): void {
     const sendForEver = function* () {
       for (; ; sentBytes += 16_384) yield Buffer.alloc(16_384);
     };
-    const http2 = createHttp2Server().on("stream", (stream, headers) => {
-      stream.on("error", () => {}).respond();
+    const http2 = createHttp2Server().on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+      stream.on("error", () => {});
+      stream.respond();
       if (headers[":path"] === "/endless") Readable.from(sendForEver()).pipe(stream);
       else stream.end("done");
     });

@@ -23,7 +23,7 @@ export async function startReplica(machine: LabMachine, name: string, port = 0) 
   const ownMark = markTest();
   let turn = Promise.withResolvers<void>();
   turn.resolve();
-  const http = createServer(async (incoming, response) => {
+  const answer = async (incoming: IncomingMessage, response: ServerResponse) => {
     await turn.promise;
     if (state.workMs > 0) await (worker = worker.then(() => delay(state.workMs)));
     if ((incoming.headers["x-test"] ?? ownMark) !== ownMark) return void response.end(name);
@@ -37,7 +37,8 @@ export async function startReplica(machine: LabMachine, name: string, port = 0) 
     else if (incoming.url?.startsWith("/status-")) response.writeHead(Number(incoming.url.slice(-3))).end();
     else if (incoming.url === "/cookies") response.setHeader("set-cookie", Array(150).fill("a=b")).end(name);
     else response.end(name);
-  });
+  };
+  const http = createServer((incoming, response) => void answer(incoming, response));
   http.on("upgrade", (_, socket) =>
     socket
       .on("error", () => {})

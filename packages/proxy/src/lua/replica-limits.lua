@@ -4,8 +4,9 @@
 -- that were sent before it have left that queue. Those of them that are still open, such as WebSockets, are *settled* and do not count. The limit is
 -- the settled requests plus a *window* of new ones.
 --
--- A slow probe is only a suspicion, because the page itself may be slow. So the window starts with the requests that are open, and doubles with each
--- probe. A queue is *proven* when a larger window has not made the replica finish more requests. Only then does the window shrink.
+-- A slow probe is only a suspicion, because the page itself may be slow. So the window starts with the requests that are open, and doubles in each
+-- *round*. A queue is *proven* when a larger window has not made the replica finish more requests. Only then does the window shrink.
+-- A round ends with the probe, or when the replica has worked off its window, because Node answers a new connection only after many used ones.
 
 -- Once a queue is proven, the window holds the work of this time, but at least this many requests.
 local WINDOW_MS, WINDOW_MIN = 200, 2
@@ -13,8 +14,6 @@ local WINDOW_MS, WINDOW_MIN = 200, 2
 local PROMPT_MS, LATE_MS = 50, 500
 -- A doubled window has helped if the rate of the replica has risen by this factor.
 local GAIN_MIN = 1.3
--- A probe cannot be waiting in a queue if more requests finish than this many times those ahead of it. An event loop may take three turns to answer it.
-local OVERTAKEN = { times = 3, more = 4 }
 -- The intervals between the probes of a replica without a limit. The short one applies if its open requests have grown by half.
 local PROBE_MS = { growing = 250, steady = 2000 }
 -- After a probe, the replica rests for this many times the page's usual time, but for `max_ms` at most.
@@ -45,61 +44,69 @@ local function set_window(replica, window)
 end
 
 local function lift_limit(replica)
-  replica.window, replica.is_proven, replica.probed_rate = nil, false, 0
+  replica.window, replica.is_proven, replica.round_rate = nil, false, 0
   replica.server:set_maxconn(tostring(replica.ceiling))
 end
 
--- Returns whether a queue is proven after a late probe, during which the replica has finished requests at some rate.
-local function is_proven(replica, probe, stats, rate)
-  -- A window that is worked off so quickly cannot explain a late probe, so the proof must be repeated.
-  if replica.is_proven then return probe.ahead > replica.window end
-  -- There is no point in a larger window if the clients leave already.
-  if stats.cli_abrt - probe.abandoned >= probe.ahead / 2 then return true end
-  return rate > 0 and rate < GAIN_MIN * replica.probed_rate
+local function start_round(replica, stats, now_ms)
+  replica.round = { at_ms = now_ms, ahead = stats.scur - replica.settled, finished = count_finished(stats), abandoned = stats.cli_abrt }
 end
 
-local function finish_probe(replica, probe, watch)
-  local stats, took_ms = replica.server:get_stats(), math.max(1, QUEUES.read_ms() - probe.sent_ms)
+-- Returns whether a queue is proven after a round with a late probe, in which the replica has finished requests at some rate.
+local function is_proven(replica, stats, rate)
+  local round = replica.round
+  -- A window that is worked off so quickly cannot explain a late probe, so the proof must be repeated.
+  if replica.is_proven then return round.ahead > replica.window end
+  -- There is no point in a larger window if the clients leave already.
+  if stats.cli_abrt - round.abandoned >= round.ahead / 2 then return true end
+  return rate > 0 and rate < GAIN_MIN * replica.round_rate
+end
+
+local function finish_round(replica, stats, watch, now_ms)
+  local delay_ms = now_ms - replica.probe.sent_ms - replica.usual_ms
+  local rate = (count_finished(stats) - replica.round.finished) / math.max(1, now_ms - replica.round.at_ms)
+  if delay_ms > LATE_MS then replica.is_proven = watch.waiting > 0 and is_proven(replica, stats, rate) end
+  replica.round_rate = rate
+  local is_queued = replica.is_proven and delay_ms > PROMPT_MS
+  set_window(replica, is_queued and replica.rate * (replica.usual_ms + WINDOW_MS) or 2 * replica.window)
+end
+
+local function finish_probe(replica, watch, now_ms)
+  local probe, stats = replica.probe, replica.server:get_stats()
   replica.settled = math.max(0, stats.scur - (stats.stot - probe.started))
-  replica.usual_ms = math.min(replica.usual_ms, took_ms)
+  replica.usual_ms = math.max(0, math.min(replica.usual_ms, now_ms - probe.sent_ms))
   if not replica.window then return end
-  local delay_ms, rate = took_ms - replica.usual_ms, (count_finished(stats) - probe.finished) / took_ms
-  if delay_ms > LATE_MS then replica.is_proven = watch.waiting > 0 and is_proven(replica, probe, stats, rate) end
-  replica.probed_rate = rate
-  local short_window = replica.rate * (replica.usual_ms + WINDOW_MS)
-  if replica.is_proven and delay_ms > PROMPT_MS then
-    set_window(replica, short_window)
-  elseif replica.is_proven or (delay_ms > PROMPT_MS and watch.waiting > 0) then
-    set_window(replica, 2 * replica.window)
-  else
-    lift_limit(replica)
-  end
+  -- The rest of a probe that has already had a round is too short to be judged.
+  if replica.round.at_ms == probe.sent_ms then finish_round(replica, stats, watch, now_ms) else apply_window(replica, 0) end
+  local is_prompt = now_ms - probe.sent_ms <= replica.usual_ms + PROMPT_MS
+  if not replica.is_proven and (is_prompt or watch.waiting == 0) then lift_limit(replica) end
 end
 
 local function start_probe(replica, page, watch, now_ms)
   local stats = replica.stats
-  local probe = { sent_ms = now_ms, started = stats.stot, finished = count_finished(stats), abandoned = stats.cli_abrt }
-  probe.ahead = stats.scur - replica.settled
-  replica.probe, replica.probed_open = probe, stats.scur
+  replica.probe, replica.probed_open = { sent_ms = now_ms, started = stats.stot, abandoned = stats.cli_abrt }, stats.scur
+  start_round(replica, stats, now_ms)
   core.register_task(function()
     local is_done, is_answered = pcall(ask, replica, page)
-    if is_done and is_answered then finish_probe(replica, probe, watch) end
+    if is_done and is_answered then finish_probe(replica, watch, QUEUES.read_ms()) end
     replica.probe, replica.probed_ms = nil, QUEUES.read_ms()
   end)
 end
 
-local function await_probe(replica, now_ms)
-  local probe, stats = replica.probe, replica.stats
-  local is_overtaken = count_finished(stats) - probe.finished > OVERTAKEN.times * probe.ahead + OVERTAKEN.more
-  local is_slow = now_ms - probe.sent_ms > replica.usual_ms + PROMPT_MS
-  if is_slow and is_overtaken and not replica.is_proven then
-    lift_limit(replica)
-  elseif is_slow and not replica.window then
+local function await_probe(replica, watch, now_ms)
+  local round, stats = replica.round, replica.stats
+  if now_ms - replica.probe.sent_ms <= replica.usual_ms + PROMPT_MS then return end
+  if not replica.window then
     replica.needed_ms = now_ms
-    set_window(replica, stats.scur - replica.settled)
-  elseif is_slow then
-    apply_window(replica, stats.cli_abrt - probe.abandoned)
+    return set_window(replica, stats.scur - replica.settled)
   end
+  local abandoned = stats.cli_abrt - round.abandoned
+  local is_worked_off = count_finished(stats) - round.finished + abandoned >= math.max(1, round.ahead)
+  if is_worked_off and now_ms - round.at_ms > replica.usual_ms + LATE_MS then
+    finish_round(replica, stats, watch, now_ms)
+    start_round(replica, stats, now_ms)
+  end
+  apply_window(replica, stats.cli_abrt - replica.probe.abandoned)
 end
 
 local function needs_probe(replica, now_ms)
@@ -115,7 +122,7 @@ local function adjust_replica(replica, page, watch, now_ms)
   QUEUES.measure_rate(replica, count_finished(stats), now_ms)
   replica.settled, replica.probed_open = math.min(replica.settled, stats.scur), math.min(replica.probed_open, 2 * stats.scur)
   if watch.waiting > 0 then replica.needed_ms = now_ms end
-  if replica.probe then return await_probe(replica, now_ms) end
+  if replica.probe then return await_probe(replica, watch, now_ms) end
   if replica.window and math.abs(now_ms - replica.needed_ms) >= CALM_MS then lift_limit(replica) end
   if needs_probe(replica, now_ms) then start_probe(replica, page, watch, now_ms) end
 end
@@ -135,7 +142,7 @@ core.register_action("watch-replicas", { "http-req" }, function(txn, path, host,
   QUEUES.watch(name, {
     prepare = function(replica, id)
       replica.ceiling, replica.usual_ms = tonumber(ceiling), checked[id]:get_stats().check_duration or 0
-      replica.rate, replica.settled, replica.probed_ms, replica.probed_open, replica.probed_rate = 0, 0, 0, 0, 0
+      replica.rate, replica.settled, replica.probed_ms, replica.probed_open, replica.round_rate = 0, 0, 0, 0, 0
     end,
     adjust = function(watch, replicas, now_ms)
       local has_proof = false
