@@ -59,7 +59,7 @@ async function sendBursts(target: Target, bottleneck: Bottleneck, capacity: numb
   using client = new Client(target, path);
   const offer = (load: number) => client.offer(load * capacity, AbortSignal.timeout(1_000 * PHASE_S));
   const phases = [];
-  await offer(0.5);
+  void (await offer(0.5));
   for (const load of BURSTS) phases.push({ during: await offer(load), after: await offer(0.5) });
   const bursts: Burst[] = [];
   for (const { during, after } of phases) {
@@ -91,7 +91,7 @@ function describeBursts(name: string, ours: readonly Burst[], ofTraefik: readonl
 /** Returns how many requests in a thousand fail while a change is made. */
 async function countFailures(target: Target, rate: number, change: () => Promise<unknown>): Promise<number> {
   using client = new Client(target, BOTTLENECKS.server.path);
-  await client.offer(rate, AbortSignal.timeout(5_000));
+  void (await client.offer(rate, AbortSignal.timeout(5_000)));
   const changed = new AbortController();
   const [during] = await Promise.all([client.offer(rate, changed.signal), change().finally(() => changed.abort())]);
   const after = await client.offer(rate, AbortSignal.timeout(10_000));
@@ -114,12 +114,14 @@ class Measurement {
     this.#traefik = { addresses, port: TRAEFIK_PORT };
   }
 
-  async run(): Promise<Figure[]> {
+  async run(hasHttps: boolean): Promise<Figure[]> {
     const servers = this.#servers;
     const figures = [...(await this.#compareBursts("application")), ...(await this.#compareBursts("server"))];
-    await deploy(servers, "web", formatService(HOST, SERVERS.length, "Certificate=shop"));
-    for (const bottleneck of ["application", "server"] as const) figures.push(...(await this.#useHttps(bottleneck)));
-    await deploy(servers, "web", formatService(HOST, SERVERS.length));
+    if (hasHttps) {
+      await deploy(servers, "web", formatService(HOST, SERVERS.length, "Certificate=shop"));
+      for (const bottleneck of ["application", "server"] as const) figures.push(...(await this.#useHttps(bottleneck)));
+      await deploy(servers, "web", formatService(HOST, SERVERS.length));
+    }
     figures.push(...(await this.#makeChanges()));
     const harm =
       (await servers.on("m1", "fleetctl events")).match(/^.* (?:Unhealthy|Ejected|Lost|Revert\w*) .*$/gm) ?? [];
@@ -202,7 +204,7 @@ async function measure(traefik: string): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const suite of named.length > 0 ? named : (["bookworm", "trixie"] as const)) {
     await startSite(servers, suite);
-    figures.push(...(await new Measurement(servers, suite).run()));
+    figures.push(...(await new Measurement(servers, suite).run(suite === "trixie")));
   }
   return figures;
 }

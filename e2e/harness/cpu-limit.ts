@@ -6,7 +6,7 @@ import { findCgroup2 } from "@keelson/linux";
 import { waitFor } from "./wait.ts";
 
 interface Machine {
-  readonly pid: number;
+  readonly pid: number | undefined;
   exec(script: string): Promise<{ readonly stdout: string }>;
 }
 

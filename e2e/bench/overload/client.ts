@@ -2,13 +2,16 @@
 // would use much of the processor time that the servers need.
 import { connect, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { connect as connectTls } from "node:tls";
+import { connect as connectTls, createSecureContext } from "node:tls";
 
 export const HOST = "shop.example";
 /** A client leaves after this time. */
 const PATIENCE_MS = 5_000;
 /** Number of idle connections that the client keeps to each server. */
 const IDLE_MAX = 256;
+
+/** Without this, each connection would load all trusted certificates again. */
+const secureContext = createSecureContext();
 
 export interface Target {
   readonly addresses: readonly string[];
@@ -40,7 +43,8 @@ export class Client implements Disposable {
     const results: Promise<Result>[] = [];
     const startMs = performance.now();
     for (let dueMs = 0; !until.aborted; await delay(1)) {
-      for (; dueMs <= performance.now() - startMs; dueMs -= (1_000 * Math.log(1 - Math.random())) / rate) {
+      const nowMs = performance.now() - startMs;
+      for (; dueMs <= nowMs; dueMs -= (1_000 * Math.log(1 - Math.random())) / rate) {
         const atMs = dueMs;
         results.push(this.#send().then((tookMs) => ({ atMs, tookMs })));
       }
@@ -66,7 +70,7 @@ export class Client implements Disposable {
   #open(host: string | undefined, idle: Socket[]): Socket {
     const { port, hasTls = false } = this.#target;
     const socket = hasTls
-      ? connectTls({ host, port, servername: HOST, rejectUnauthorized: false })
+      ? connectTls({ host, port, servername: HOST, rejectUnauthorized: false, secureContext })
       : connect({ host, port });
     socket.on("error", () => socket.destroy());
     socket.on("close", () => {

@@ -23,7 +23,7 @@ require("node:http").createServer((request, response) => {
 
 /** Returns the file of a service that runs the application. */
 export const formatService = (host: string, replicas: number, more = "", revision = 1): string =>
-  `[Container]\nImage=app\nEnvironment=REVISION=${revision}\n[X-Fleet]\nReplicas=${replicas}\nPort=8080/http\nHealthPath=/up\nHost=${host}\n${more}\n`;
+  `[Container]\nImage=app:1\nEnvironment=REVISION=${revision}\n[X-Fleet]\nReplicas=${replicas}\nPort=8080/http\nHealthPath=/up\nHost=${host}\n${more}\n`;
 
 /** Returns Traefik's routes, which send some hosts to the plain services. */
 export function formatRoutes(...hosts: readonly string[]): string {
@@ -59,11 +59,11 @@ export async function startSite(servers: DebianServers, suite: DebianSuite): Pro
     await servers.on(
       name,
       `${name === "m1" ? "osctl cluster init --address 10.0.0.1 >/disk/join.token" : "osctl join /disk/join.token"}
-      rkt fetch --name=docker.io/library/app:latest /disk/app.tar
       systemd-run -q -u plain -p LimitNOFILE=65536 /usr/lib/keelson/node /disk/app.cjs ${PLAIN_PORT}`,
     );
   }
-  await servers.on("m1", "fleetctl image push app; cat /disk/shop.crt /disk/shop.key | fleetctl secret set shop");
+  await servers.on("m1", "fleetctl image push --name app:1 /disk/app.tar");
+  await servers.on("m1", "cat /disk/shop.crt /disk/shop.key | fleetctl secret set shop");
   await deploy(servers, "web", formatService(HOST, SERVERS.length));
 }
 
