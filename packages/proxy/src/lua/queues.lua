@@ -9,7 +9,8 @@ local RATE_MS, RATE_DECAY = 500, 0.9
 -- and ends before a client leaves. A queue that does not grow comes from a fixed number of clients, such as a batch job, or from a pause that is over.
 local LONG_MS = { usual = 1000, short_of_processor = 4000, not_growing = 10000 }
 -- A queue grows if its backend has gained this share of its requests, and at least `requests`, in both halves of the last ticks. One jump is no growth.
-local GROWTH = { ticks = 30, share = 0.1, requests = 4 }
+-- Its order, unlike its refusals, also depends on growth within the last `memory_ms`.
+local GROWTH = { ticks = 30, share = 0.1, requests = 4, memory_ms = 3000 }
 -- A backend that finishes nothing for this time is stalled. Refusals would not help it, so its queue counts as new when it moves again.
 local STALL_MS = 1000
 -- A queue is also long if its clients leave at this rate, compared with the rate of finished requests, and at least at `per_ms`.
@@ -81,16 +82,16 @@ local function is_growing(watch, requests, now_ms)
   return math.min(middle - counts[1], requests - middle) >= math.max(GROWTH.requests, GROWTH.share * requests)
 end
 
-local function choose_patience_ms(watch)
+local function choose_patience_ms(watch, has_grown)
   if watch.room then return LONG_MS.usual end
-  if not watch.is_growing then return LONG_MS.not_growing end
+  if not has_grown then return LONG_MS.not_growing end
   return PROCESSOR.is_short and LONG_MS.short_of_processor or LONG_MS.usual
 end
 
-local function is_long(watch, now_ms)
+local function is_long(watch, has_grown, now_ms)
   if watch.waiting <= SETTINGS.peer_floor then return false end
   if watch.leaving.rate > math.max(LEAVING.per_ms, LEAVING.share * watch.rate) then return true end
-  return now_ms - watch.since_ms >= YOUNG_MS and watch.waiting > watch.rate * choose_patience_ms(watch)
+  return now_ms - watch.since_ms >= YOUNG_MS and watch.waiting > watch.rate * choose_patience_ms(watch, has_grown)
 end
 
 -- `since_ms` is the time from which a queue's age counts. A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then get a class of their own.
@@ -99,15 +100,16 @@ local function order_queue(watch, requests, now_ms)
   if watch.waiting == 0 then watch.empty_ms = now_ms end
   if watch.waiting == 0 or is_stalled then watch.since_ms = now_ms end
   watch.is_growing = is_growing(watch, requests, now_ms)
-  watch.is_long = is_long(watch, now_ms)
-  watch.class = watch.is_long and watch.class > FIRST_CLASS + 1 and watch.class - 1 or 0
+  if watch.is_growing then watch.grown_ms = now_ms end
+  local is_newest_first = is_long(watch, now_ms - watch.grown_ms < GROWTH.memory_ms, now_ms)
+  watch.class = is_newest_first and watch.class > FIRST_CLASS + 1 and watch.class - 1 or 0
 end
 
 -- Sets `watch.room`, the length from which a queue refuses requests. It is nil without an overload.
 local function bound_queue(watch, now_ms)
   local room = math.max(SETTINGS.peer_floor, watch.rate * SHEDDING.length_ms)
   local is_standing = now_ms - watch.since_ms >= OVERFLOW.after_ms
-  local is_overflowing = watch.is_long and is_standing and watch.waiting >= OVERFLOW.requests
+  local is_overflowing = is_standing and watch.waiting >= OVERFLOW.requests and is_long(watch, watch.is_growing, now_ms)
   if is_overflowing or (watch.room and watch.waiting >= room) then watch.full_ms = now_ms end
   local is_shedding = watch.full_ms and math.abs(now_ms - watch.full_ms) < SHEDDING.for_ms
   watch.room = is_shedding and room or nil
@@ -159,7 +161,7 @@ end
 function QUEUES.watch(name, limits)
   if QUEUES.watches[name] then return end
   local watch = { name = name, limits = limits, slots = create_slots(name), leaving = { rate = 0 }, counts = {} }
-  watch.rate, watch.credit, watch.class, watch.streams = 0, 0, 0, 0
+  watch.rate, watch.credit, watch.class, watch.streams, watch.grown_ms = 0, 0, 0, 0, 0
   watch.moved_ms, watch.empty_ms, watch.since_ms, watch.needed_ms = 0, QUEUES.read_ms(), QUEUES.read_ms(), QUEUES.read_ms()
   for id, slot in pairs(watch.slots) do limits.prepare(slot, id) end
   QUEUES.watches[name] = watch
