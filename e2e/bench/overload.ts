@@ -59,7 +59,7 @@ async function sendBursts(target: Target, bottleneck: Bottleneck, capacity: numb
   using client = new Client(target, path);
   const offer = (load: number) => client.offer(load * capacity, AbortSignal.timeout(1_000 * PHASE_S));
   const phases = [];
-  void (await offer(0.5));
+  await Promise.all(await offer(0.5));
   for (const load of BURSTS) phases.push({ during: await offer(load), after: await offer(0.5) });
   const bursts: Burst[] = [];
   for (const { during, after } of phases) {
@@ -91,7 +91,7 @@ function describeBursts(name: string, ours: readonly Burst[], ofTraefik: readonl
 /** Returns how many requests in a thousand fail while a change is made. */
 async function countFailures(target: Target, rate: number, change: () => Promise<unknown>): Promise<number> {
   using client = new Client(target, BOTTLENECKS.server.path);
-  void (await client.offer(rate, AbortSignal.timeout(5_000)));
+  await Promise.all(await client.offer(rate, AbortSignal.timeout(5_000)));
   const changed = new AbortController();
   const [during] = await Promise.all([client.offer(rate, changed.signal), change().finally(() => changed.abort())]);
   const after = await client.offer(rate, AbortSignal.timeout(10_000));
