@@ -22,7 +22,9 @@ import { median } from "./turns.ts";
 
 const part = "overload";
 const HAPROXY: Readonly<Record<DebianSuite, string>> = { bookworm: "2.6", trixie: "3.0" };
-const [BURSTS, PHASE_S] = [[2, 5], 15];
+/** The loads of the bursts, as multiples of the capacity. */
+const BURSTS = [2, 5];
+const PHASE_S = 15;
 const SMALL_SERVER_CORES = 0.25;
 
 /** Where the requests pile up. An answer that takes longer than `slowMs` shows that the service has not recovered. */

@@ -54,8 +54,8 @@ async function connectAsPeer(machine: LabMachine): Promise<Duplex> {
     destroy: (error, done) => done(socket.destroy() && error),
   });
   socket.on("data", (chunk) => batches.push(chunk));
-  const [servername, ca] = ["1-0-web-h0.fleet.internal", KEYS.trusted];
-  return connectTls({ socket: batches, servername, ca, key: KEYS.own, cert: KEYS.own });
+  const servername = "1-0-web-h0.fleet.internal";
+  return connectTls({ socket: batches, servername, ca: KEYS.trusted, key: KEYS.own, cert: KEYS.own });
 }
 
 export function describeOverload(lab: () => Lab): void {
@@ -81,7 +81,8 @@ export function describeOverload(lab: () => Lab): void {
   it.each(ENTRIES)("spares a congested replica the requests of clients that have left, %s", async (_, entry) => {
     const caller = lab()[entry];
     const replica = await deploy(caller);
-    const [sent, leave] = [await congest(caller, replica), new AbortController()];
+    const sent = await congest(caller, replica);
+    const leave = new AbortController();
     // The first request in the replica's queue is not checked, so this one stays.
     sent.push(send(caller === replica.machine ? caller.connect(caller.ingressPort) : connectAsPeer(replica.machine)));
     await expect.poll(() => countWaiting([replica.machine]), PATIENTLY).toBeGreaterThan(0);
@@ -106,7 +107,8 @@ export function describeOverload(lab: () => Lab): void {
     const sent: Promise<unknown>[] = [];
     const refusals: unknown[] = [];
     const sendNext = async () => {
-      const [path, socket] = [`/later-${sent.length}`, await caller.connect(caller.ingressPort)];
+      const path = `/later-${sent.length}`;
+      const socket = await caller.connect(caller.ingressPort);
       const headers = { host: "shop.example", "x-test": markTest() };
       const [response] = await once(request({ path, headers, createConnection: () => socket }).end(), "response");
       const body = await text(response);
