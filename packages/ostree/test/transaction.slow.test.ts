@@ -26,6 +26,19 @@ async function* chunks(...parts: readonly string[]) {
   for (const part of parts) yield Buffer.from(part);
 }
 
+it.each(MODES)("%s: keeps an object that another transaction has published first", async (mode) => {
+  await using dir = await tempDir();
+  await using repo = await initRepo(dir.join("repo"), { mode });
+  await using first = await repo.transaction();
+  await using second = await repo.transaction();
+  const checksum = await first.writeFile(FILE, Buffer.from("the same"));
+  await second.writeFile(FILE, Buffer.from("the same"));
+  await first.commit();
+  const { ino } = statSync(repo.objectPath("file", checksum));
+  await second.commit();
+  expect(statSync(repo.objectPath("file", checksum)).ino).toBe(ino);
+});
+
 it.each(MODES)("%s: makes all writes visible at commit and none before", async (mode) => {
   await using dir = await tempDir();
   const repo = await initRepo(dir.join("r"), { mode });

@@ -67,7 +67,7 @@ export class FsTransaction implements RepoTransaction {
 
   #hasNow(type: ObjectType, checksum: Checksum): boolean {
     if (this.#staged.has(`${checksum}.${type}`)) return true;
-    return lstatSync(this.#context.repo.objectPath(type, checksum), { throwIfNoEntry: false }) !== undefined;
+    return exists(this.#context.repo.objectPath(type, checksum));
   }
 
   async writeMetadata(type: Exclude<ObjectType, "file">, bytes: Uint8Array, expected?: Checksum): Promise<Checksum> {
@@ -283,7 +283,10 @@ export class FsTransaction implements RepoTransaction {
           directories.add(directory);
           made = mkdirSync(directory, { recursive: true }) !== undefined || made;
         }
-        renameSync(path, target);
+        // Another writer may have published the same object. Replacing it could make a concurrent link(2) to it fail.
+        const isPresent = !key.endsWith(".commitmeta") && exists(target);
+        if (isPresent) rmSync(path);
+        else renameSync(path, target);
         this.#staged.delete(key);
       }
       if (!this.#durable) return;
@@ -295,6 +298,10 @@ export class FsTransaction implements RepoTransaction {
       throw spaceError(repo.path, cause);
     }
   }
+}
+
+function exists(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }
 
 function isSymlink(path: string): boolean {
