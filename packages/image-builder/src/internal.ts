@@ -12,7 +12,7 @@ export { GRUB_DIRECTORY, GRUB_MODULES } from "./grub.ts";
 export { applyHeld, selectHeld } from "./held.ts";
 export { compressInitrd } from "./initramfs.ts";
 export { KEYS_DIRECTORY, trustedKeysOf } from "./keys.ts";
-export { readLiveParts } from "./live.ts";
+export { readLiveDrivers, readLiveParts } from "./live.ts";
 export { byStableName, isKernel, type LockedPackage, olderPackages, type PackageLock, toStableName } from "./lock.ts";
 export { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
 export { makeDurably } from "./move-durably.ts";

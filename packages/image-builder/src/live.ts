@@ -59,10 +59,15 @@ export async function installLiveParts(rootfs: string, base: BaseLayer, definiti
 
 /** Returns the parts in a root file system, or undefined if it has none. */
 export async function readLiveParts(rootfs: string): Promise<LiveParts | undefined> {
-  const directory = join(rootfs, LIVE_PARTS_DIRECTORY);
-  const initrd = await readFile(join(directory, "initrd.img")).catch(ignoreMissing);
-  if (initrd === undefined) return undefined;
-  return { initrd, drivers: JSON.parse(await readFile(join(directory, "drivers.json"), "utf8")) };
+  const initrd = await readFile(join(rootfs, LIVE_PARTS_DIRECTORY, "initrd.img")).catch(ignoreMissing);
+  const drivers = await readLiveDrivers(rootfs);
+  return initrd === undefined || drivers === undefined ? undefined : { initrd, drivers };
+}
+
+/** Returns the drivers that a root file system lists, or undefined if it has no {@link LiveParts}. */
+export async function readLiveDrivers(rootfs: string): Promise<LiveParts["drivers"] | undefined> {
+  const text = await readOptional(join(rootfs, LIVE_PARTS_DIRECTORY, "drivers.json"));
+  return text === undefined ? undefined : JSON.parse(text);
 }
 
 /** Returns the entries of a directory, each after its parent, which the kernel does not create by itself. */

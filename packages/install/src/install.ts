@@ -3,6 +3,7 @@ import { SECTOR_BYTES } from "@keelson/boot/core";
 import { pathExists } from "@keelson/host/optional";
 import type { SystemDisk } from "@keelson/ignition";
 import { readBootDevice } from "./boot-device.ts";
+import { checkBootDriver } from "./boot-drivers.ts";
 import { checkDevices } from "./configured-devices.ts";
 import { type ChangedDisk, probeDisks, readRegions } from "./contents.ts";
 import { checkDistinct, chooseDisk, chooseDisks, type Disk, describeDisk } from "./core/choice.ts";
@@ -59,6 +60,7 @@ export async function planInstall(request: InstallRequest): Promise<InstallPlan>
   const toErase = chooseOthers(others, erase, ({ isLocked }) => isLocked !== true);
   const left = chooseOthers(others, leave, () => true);
   checkDistinct([...chosen, ...toErase, ...left]);
+  if (request.image.startsWith(LIVE_DIRECTORY)) for (const disk of chosen) await checkBootDriver(disk);
   const targets = await planTargets(request, chosen, encryption.isEncrypted);
   const erased = await Array.fromAsync(toErase, planErasure);
   const changed = [...targets, ...erased];

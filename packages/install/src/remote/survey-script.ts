@@ -1,3 +1,4 @@
+import { DRIVER_OF } from "../core/drivers.ts";
 import { HEADER_BYTES, TYPES_WITH_TIES } from "../core/headers.ts";
 
 /**
@@ -7,14 +8,7 @@ import { HEADER_BYTES, TYPES_WITH_TIES } from "../core/headers.ts";
 export const SURVEY_SCRIPT = String.raw`
 exec 2>/dev/null
 part() { printf '\n@keelson %s\n' "$1"; }
-driver_of() {
-  at=$(readlink -f "$1/device")
-  while [ "$(dirname "$at")" != / ] && [ -d "$at" ]; do
-    name=$(basename "$(readlink "$at/driver/module" || readlink "$at/driver")")
-    case $name in '' | sd | sd_mod) at=$(dirname "$at") ;; *) break ;; esac
-  done
-  [ -e "$1/device" ] && echo "$(basename "$1") $name"
-}
+${DRIVER_OF}
 part connection; echo "$0"
 part architecture; uname -m
 part system; (. /etc/os-release; echo "$ID"; echo "$PRETTY_NAME")
@@ -56,6 +50,6 @@ part physical-volumes; pvs --noheadings --separator ' ' --options pv_name,vg_uui
   echo "$(basename "$(readlink -f "$device")") $rest"
 done
 part aliases; for link in /dev/disk/by-id/* /dev/disk/by-path/*; do [ -L "$link" ] && echo "$link $(readlink -f "$link")"; done
-part drivers; for device in /sys/class/net/* /sys/block/*; do name=; driver_of "$device"; done
+part drivers; for device in /sys/class/net/* /sys/block/*; do driver_of "$device"; done
 part end
 `;

@@ -1,5 +1,6 @@
 import { quoteShellWord } from "@keelson/types";
 import { formatSize } from "../../core/choice.ts";
+import { hasDriver } from "../../core/drivers.ts";
 import { InstallError } from "../../core/errors.ts";
 import type { LiveManifest } from "./manifest.ts";
 import type { Survey } from "./survey.ts";
@@ -9,16 +10,6 @@ const RESCUE = "start the provider's rescue system and repeat the command";
 const RESERVE_BYTES = 64e6;
 /** What the live system and its installer need besides the unpacked initrd. */
 const LIVE_BYTES = 450e6;
-/** The modules of drivers that another kernel has built in, or has from the manufacturer. */
-const MODULES: Readonly<Record<string, string>> = {
-  vbd: "xen_blkfront",
-  vif: "xen_netfront",
-  storvsc: "hv_storvsc",
-  netvsc: "hv_netvsc",
-  mmcblk: "mmc_block",
-  r8125: "r8169",
-  r8168: "r8169",
-};
 
 /** @throws {InstallError} unless the running system can start another kernel, and Keelson OS can run on its server */
 export function checkServer(survey: Survey): void {
@@ -55,8 +46,8 @@ export function findMissingDrivers(
 ): string[] {
   const missing = (names: readonly string[], modules: readonly string[]) =>
     names.flatMap((device) => {
-      const driver = survey.drivers.get(device)?.replaceAll("-", "_");
-      return driver === undefined || modules.includes(MODULES[driver] ?? driver) ? [] : `${driver} for ${device}`;
+      const driver = survey.drivers.get(device);
+      return driver === undefined || hasDriver(modules, driver) ? [] : `${driver} for ${device}`;
     });
   return [...missing(devices.cards, drivers.all), ...missing(devices.disks, drivers.disks)];
 }
