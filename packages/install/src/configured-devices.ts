@@ -1,4 +1,12 @@
-import { type Config, DiskConflict, listDevices, mustFormat, readConfig, splitSystemDisk } from "@keelson/ignition";
+import {
+  type Config,
+  DiskConflict,
+  fetchConfig,
+  listDevices,
+  mustFormat,
+  readConfig,
+  splitSystemDisk,
+} from "@keelson/ignition";
 import type { ChangedDisk } from "./contents.ts";
 import type { KnownDisk } from "./core/contents.ts";
 import { type Erasure, listErasures } from "./core/erasures.ts";
@@ -26,9 +34,7 @@ export interface Machine {
  */
 export async function checkDevices(text: string, machine: Machine): Promise<string[]> {
   const { isLive, medium, targets, unchanged } = machine;
-  const { config: whole } = readConfig(text);
-  if (whole === undefined) throw new InstallError("the configuration has errors: check it with ignition validate");
-  const config = splitSystemDisk(whole).rest;
+  const { config, isComplete } = await readKnownConfig(text);
   const erasures = await Array.fromAsync(listErasures(config.storage), async (erasure) => ({
     ...erasure,
     path: await resolveDevice(erasure.name, medium),
@@ -43,8 +49,7 @@ export async function checkDevices(text: string, machine: Machine): Promise<stri
   const changed = [...targets, ...erased.filter((disk) => !reused.includes(disk))];
   for (const name of listDevices(config)) await checkOnChangedDisks(name, config, changed, machine);
 
-  const isComplete = config.ignition.config.merge.length === 0 && !config.ignition.config.replace.source;
-  const warnings = isComplete ? [] : ["the configuration includes other files, whose disks are not checked"];
+  const warnings = isComplete ? [] : ["the configuration downloads other files, whose disks are not checked"];
   const rehearsal = new Rehearsal([...targets.map(keptPartOf), ...erased, ...unchanged], medium);
   try {
     await rehearsal.run(config);
@@ -53,6 +58,18 @@ export async function checkDevices(text: string, machine: Machine): Promise<stri
     warnings.push(`the first boot may stop: ${error.message}`);
   }
   return [...rehearsal.warnings, ...warnings];
+}
+
+/** Returns a configuration with the files that it embeds. It is incomplete if the first boot downloads further ones. */
+async function readKnownConfig(text: string): Promise<{ readonly config: Config; readonly isComplete: boolean }> {
+  const { config } = readConfig(text);
+  if (config === undefined) throw new InstallError("the configuration has errors: check it with ignition validate");
+  let isComplete = true;
+  const skipDownload = () => {
+    isComplete = false;
+  };
+  const known = await fetchConfig(config, { log: () => {}, skipDownload });
+  return { config: splitSystemDisk(known).rest, isComplete };
 }
 
 /** Returns what the first boot finds of the present contents of a system disk. */

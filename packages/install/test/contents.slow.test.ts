@@ -46,6 +46,15 @@ it.each([
   expect(await plan(GPT, config, true)).toBe("");
 });
 
+it("checks the disks of a merged file, unless that must be downloaded", async () => {
+  const child = { ignition: { version: "3.0.0" }, storage: { filesystems: [{ device: DATA, format: "ext4" }] } };
+  const merging = (resource: object) => `ignition: {config: {merge: [${JSON.stringify(resource)}]}}`;
+  const embedded = merging({ inline: JSON.stringify(child) });
+  await expect(plan(GPT, embedded)).rejects.toThrow("add --keep data");
+  expect(await plan(GPT, embedded, true)).toBe("");
+  expect(await plan(GPT, merging({ source: "http://127.0.0.1:1/disks.ign" }))).toContain("downloads other files");
+});
+
 it.each([
   ["only GPT partitions", MBR, mounting("/dev/disk/by-label/rows")],
   ["the disk that the installation would erase", WHOLE, mounting("/dev/disk/by-label/rows")],
