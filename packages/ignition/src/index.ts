@@ -30,6 +30,7 @@ export { readApplied, saveApplied } from "./reconcile/applied.ts";
 export { type ChangeOptions, type MachineChange, prepareChange } from "./reconcile/change.ts";
 export { type MachineConfig, readMachineConfig } from "./reconcile/machine-config.ts";
 export { superviseTrial, type TrialOptions } from "./reconcile/undo.ts";
+export { ACTIVE_FLAG_AT, markActive } from "./stages/disks/active-flag.ts";
 export { applyDisks, type DiskOptions } from "./stages/disks/disks.ts";
 export { type MountOptions, mountFilesystems, unmountFilesystems } from "./stages/disks/mount.ts";
 export { fetchConfig } from "./stages/files/fetch.ts";

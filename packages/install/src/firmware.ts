@@ -1,6 +1,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { ESP_PATHS } from "@keelson/boot/core";
 import { pathExists } from "@keelson/host/optional";
+import { markActive } from "@keelson/ignition";
 import { formatErrorChain } from "@keelson/types";
 import { type BiosDisk, checkBiosOrder } from "./core/bios.ts";
 import { BOOT_LABEL, type BootEntry, type BootMenu, parseBootMenu, placeEntries } from "./core/boot-order.ts";
@@ -67,8 +68,11 @@ function findFreeId({ entries }: BootMenu): string {
 /** Puts disks before all other disks in the boot order of this machine, or tells the operator to do that. */
 export async function addBootEntries(disks: readonly string[], log: (message: string) => void): Promise<void> {
   const what = disks.length === 1 ? "the disk" : "both disks";
-  if (!(await pathExists(EFI)))
+  if (!(await pathExists(EFI))) {
+    // Only a BIOS gets this flag, because some UEFI firmware ignores the GPT of a disk that has it.
+    for (const disk of disks) await markActive(disk);
     return log(`this machine uses a BIOS: put ${what} before any other disk in its boot order`);
+  }
   try {
     const [first] = await replaceEntries(disks);
     log(

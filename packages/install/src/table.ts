@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { SECTOR_BYTES } from "@keelson/boot/core";
+import { ACTIVE_FLAG_AT } from "@keelson/ignition";
 import { type PartitionEntry, parseTable, scriptOf } from "@keelson/ignition/table";
 import { ALIGNMENT } from "./core/layout.ts";
 import { readAt, writeAt } from "./extents.ts";
@@ -21,6 +22,9 @@ export async function readPartitions(path: string): Promise<readonly PartitionEn
   const start = printed.indexOf("{");
   return start < 0 ? [] : (parseTable(printed.slice(start), 0)?.entries ?? []);
 }
+
+/** Returns the boot code of a disk, followed by the flag that marks the disk as active. */
+export const readBootCode = (disk: FileHandle): Promise<Buffer> => readAt(disk, 0, ACTIVE_FLAG_AT + 1);
 
 /** Replaces the GPT and the boot code of a disk. After a power cut it has the old table or the new one. */
 export async function writeTable(

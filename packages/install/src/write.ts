@@ -7,10 +7,10 @@ import { crc32 } from "node:zlib";
 import { CONFIG_LABEL, PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import { formatSize } from "./core/choice.ts";
 import { InstallError } from "./core/errors.ts";
-import { BOOT_CODE_BYTES, NOT_BOOTABLE } from "./core/evidence.ts";
+import { NOT_BOOTABLE } from "./core/evidence.ts";
 import { ALIGNMENT, type Layout } from "./core/layout.ts";
 import { readAt, usedExtents, writeAt } from "./extents.ts";
-import { AFTER_ENTRIES, ENTRIES_AT, readPartitions, writeTable } from "./table.ts";
+import { AFTER_ENTRIES, ENTRIES_AT, readBootCode, readPartitions, writeTable } from "./table.ts";
 import { tool } from "./tool.ts";
 
 const CHUNK_BYTES = 4 << 20;
@@ -83,7 +83,7 @@ export async function hideSystem(disk: FileHandle, target: Target): Promise<void
 /** Writes the boot code of `source`, and then the whole table. */
 export async function revealSystem(disk: FileHandle, { diskBytes, layout }: Target, source: FileHandle): Promise<void> {
   const entries = [...layout.own, ...layout.kept.map((entry) => ({ ...entry, number: entry.newNumber }))];
-  await writeTable(disk, diskBytes, entries, ENTRIES_AT.final, await readAt(source, 0, BOOT_CODE_BYTES));
+  await writeTable(disk, diskBytes, entries, ENTRIES_AT.final, await readBootCode(source));
 }
 
 /** Writes chunks durably, and reads them back from the device. @throws {InstallError} if they differ */

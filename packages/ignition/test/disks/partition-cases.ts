@@ -1,7 +1,7 @@
 // Partitions and file systems.
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { applyFiles, mountFilesystems } from "../../src/index.ts";
+import { applyFiles, markActive, mountFilesystems } from "../../src/index.ts";
 import { apply, type DiskCase, mounted, read, run, sfdisk, typeOf } from "./guest-tools.ts";
 
 export const PARTITION_CASES: readonly DiskCase[] = [
@@ -74,7 +74,9 @@ export const PARTITION_CASES: readonly DiskCase[] = [
       await apply(filesystem({ label: "new", wipeFilesystem: true }));
       match(run("blkid", "-p", `${disk}1`), /LABEL="new"/);
       await rejects(apply(filesystem({ format: "xfs", wipeFilesystem: true })), /mkfs.xfs is not on this system: use/);
+      await markActive(disk);
       await apply(disks({ label: "new", wipePartitionEntry: true }));
+      match(run("sfdisk", "-d", "--label-nested", "dos", disk), /type=ee, bootable/);
       match(run("sfdisk", "-d", disk), /start= +63488, size= +61440,.*name="new"/);
     },
   },

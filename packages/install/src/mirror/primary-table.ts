@@ -3,9 +3,8 @@ import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { SECTOR_BYTES } from "@keelson/boot";
 import { InstallError } from "../core/errors.ts";
-import { BOOT_CODE_BYTES } from "../core/evidence.ts";
 import { readAt } from "../extents.ts";
-import { AFTER_ENTRIES, ENTRIES_AT, readPartitions, writeTable } from "../table.ts";
+import { AFTER_ENTRIES, ENTRIES_AT, readBootCode, readPartitions, writeTable } from "../table.ts";
 import { tool } from "../tool.ts";
 import { openUncached } from "./boot-partitions.ts";
 
@@ -33,5 +32,5 @@ export async function restoreTable(disk: string): Promise<void> {
   if (entries.length === 0) throw new InstallError("both copies of the partition table are damaged");
   const bytes = Number(await tool(["blockdev", "--getsize64", disk]));
   await using file = await open(disk, "r+");
-  await writeTable(file, bytes, entries, ENTRIES_AT.final, await readAt(model, 0, BOOT_CODE_BYTES));
+  await writeTable(file, bytes, entries, ENTRIES_AT.final, await readBootCode(model));
 }

@@ -4,6 +4,7 @@ import { DiskConflict, planPartitions, type TablePlan } from "../../core/disks/p
 import { type PartitionTable, parseTable, scriptOf } from "../../core/disks/table.ts";
 import type { Disk } from "../../core/schema.ts";
 import type { Journal } from "../journal.ts";
+import { isMarkedActive, markActive } from "./active-flag.ts";
 import { claim, type Device, settle } from "./device.ts";
 import { readSignature } from "./format.ts";
 import { type DiskContext, runProgram } from "./program.ts";
@@ -41,7 +42,10 @@ async function writePartitions(disk: Disk, device: Device, context: DiskContext)
     context.log(`${device.name}: ${changes.map(({ does, number }) => `${does} partition ${number}`).join(", ")}`);
     // The kernel reads a whole table again only if no partition is in use, so partx reports the changes to it.
     const quiet = ["--no-reread", "--no-tell-kernel", "--wipe", "never", "--wipe-partitions", "never"];
+    const wasActive = await isMarkedActive(device.path);
     await runProgram(["sfdisk", ...quiet, device.path], context, { input: scriptOf({ ...table, entries }) });
+    // sfdisk has written a new MBR.
+    if (wasActive) await markActive(device.path);
   }
   // An interrupted run may have written the table only.
   if (isKnown(device, { ...table, entries })) return;
