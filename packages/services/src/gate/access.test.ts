@@ -106,6 +106,19 @@ it("keeps the password of a path that falls to another service, until a deploy c
   expect([listUsers(cluster, "a/admin"), cluster.read().wanted.settings.hosts.length]).toEqual(["bob", 1]);
 });
 
+it("does not close another service's path below one that admits nobody", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("app", "a/app:bob"));
+  destroy(cluster.run(define("api", "a/app/api")), "app");
+  const listNetworks = (place: string) =>
+    resolveAccess(listHostRules(cluster.view.listedServices()), parsePlace(place)).allowedClients;
+  expect(listNetworks("a/app")).toEqual(["0.0.0.0/32"]);
+  expect(listNetworks("a/app/api")).toEqual(["0.0.0.0/0", "::/0"]);
+  expect(listUsers(cluster, "a/app/api")).toBe("bob");
+
+  cluster.run(define("web", "a:ann,10.0.0.0/8", 2));
+  expect(listNetworks("a/app/api")).toEqual(["10.0.0.0/8"]);
+});
+
 it("admits nobody to a path that falls to a service with other users", () => {
   const cluster = new TestCluster().run(define("web", "a:ann")).run(define("admin", "a/admin:bob"));
   const rules = listHostRules(destroy(cluster, "admin").view.listedServices());

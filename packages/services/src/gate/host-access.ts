@@ -48,6 +48,7 @@ import {
   type Place,
 } from "../traffic/core/host-settings.ts";
 import { addYielded, amend, amendBoth } from "./amendments.ts";
+import { keepPathsBelowOpen } from "./closed-paths.ts";
 import { guardPlace, readExposure, recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 import { keepAdmitted } from "./old-code.ts";
@@ -76,6 +77,7 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   if (next.author === "deploy") keepOrphansRestricted(next, before);
   else {
     closeAllOpenings(next, before, listAffectedHosts(differences));
+    keepPathsBelowOpen(next, before.inForce);
     keepAdmitted(next, before.inForce);
   }
   keepLastRunRestricted(next, before.inForce);
@@ -198,7 +200,9 @@ function narrowCopies(next: NextState, before: Ingress): void {
     for (const { kind, ...place } of copies) {
       const inherited = resolveAccess(others, place);
       const isOwn = findOwner(after, place)?.service === name;
-      const isLater = isWider(resolveAccess(former, place), inherited, kind);
+      const earlier = resolveAccess(former, place);
+      const isReopened = admitsNobody(earlier) && !admitsNobody(inherited);
+      const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
       if (!isOwn || !isLater || !isWider(resolveAccess(after, place), inherited, kind)) continue;
       const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
       limits.set(formatPlace(place), { service: name, place, limit });

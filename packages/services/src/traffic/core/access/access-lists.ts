@@ -3,6 +3,8 @@ import { ACCESS_KINDS, type Access, type AccessKind } from "@keelson/proxy/core"
 
 /** A list cannot be empty, but no client has this address. */
 const NOBODY = "0.0.0.0/32";
+/** The list of a path that admits all addresses, whatever it would inherit. */
+export const EVERYWHERE: readonly string[] = ["0.0.0.0/0", "::/0"];
 
 const formatBits = (value: number, width: number): string => value.toString(2).padStart(width, "0");
 const spellIpv4 = (address: string): string =>

@@ -2,6 +2,7 @@
 import { type Access, type AccessKind, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import { LIST_MAX, LOGINS_MAX, type Settings } from "@keelson/service-records/schemas";
 import { buildRules } from "../host-settings.ts";
+import { EVERYWHERE } from "./access-lists.ts";
 
 type Place = Settings["hosts"][number];
 
@@ -15,7 +16,7 @@ export function spellOut(
         access[kind] !== undefined && outer.host === place.host && place.prefix.startsWith(`${outer.prefix}/`),
     );
   const networks = rows.map(({ place, access }) => {
-    const list = access.allowedClients ?? (isUnder(place, "allowedClients") ? ["0.0.0.0/0", "::/0"] : []);
+    const list = access.allowedClients ?? (isUnder(place, "allowedClients") ? EVERYWHERE : []);
     return list.map((network) => ({ scope: place, network }));
   });
   const logins = rows.map(({ place, access }) => access.logins?.map((login) => ({ scope: place, ...login })) ?? []);
