@@ -7,7 +7,6 @@ import {
   type ServiceRecord,
   type Settings,
   type Spec,
-  shareNetwork,
   specsOf,
 } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
@@ -15,6 +14,7 @@ import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
+import { checkNotCutOff } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
@@ -30,15 +30,10 @@ export function keepAccessRestricted(next: NextState): void {
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
   protectOldCode(next);
   if (differences.length === 0) return;
-  const proposals = next.author === "command" ? listRequested(next) : [];
-  for (const proposal of proposals) checkReachable(next, proposal, proposals);
+  checkNotCutOff(next);
   keepHostsRestricted(next, differences);
   keepMaintenancePages(next, differences);
 }
-
-/** Returns all services of a rollback or a restore as it has asked for them, including those that stay as they are. */
-const listRequested = (next: NextState): Requested[] =>
-  (next.consent.together ?? []).filter(({ name }) => next.find(name) !== undefined);
 
 /** Limits the ports of services, and the containers that may call them. @throws ServiceError */
 function keepServicesRestricted(next: NextState, differences: readonly Difference[]): void {
@@ -67,20 +62,6 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
 function listPortsOfFailedRollback(before: ServiceRecord | undefined, after: ServiceRecord): readonly number[] {
   const isFailing = before !== undefined && after.isReverted && !before.isReverted;
   return (isFailing ? before.portsBeforeRollback : undefined) ?? [];
-}
-
-/** The networks stay as they are, so earlier code may be cut off from the services that it has worked with. @throws ServiceError */
-function checkReachable(next: NextState, proposal: Requested, all: readonly Requested[]): void {
-  const { name, dependsOn = [] } = proposal;
-  const peers = all.filter((other) => other !== proposal && shareNetwork(proposal, other));
-  const cut = peers.filter((other) => !shareNetwork(next.get(name).wanted, next.get(other.name).wanted));
-  const isStranded =
-    cut.length === peers.length && next.get(name).wanted.amendments?.kept.includes("networks") === true;
-  const lost = cut.find((other) => isStranded || dependsOn.includes(other.name));
-  if (lost !== undefined)
-    throw new ServiceError(
-      `${name} would share no network with ${lost.name}, because only a deploy changes networks. Deploy the earlier files instead`,
-    );
 }
 
 /** Reports whether a port has gone from a service straight to others of its project, and has been open ever since. */

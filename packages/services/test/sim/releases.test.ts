@@ -265,7 +265,10 @@ it("does not report a rollback that cannot repair the networks of a failed deplo
     web(version, { network: "bridge", after: ["worker"], ...more }),
     worker(1, { network: "bridge" }),
   ];
-  const { rollBack } = await start(file(1), file(2, { behaviour: "fail", networks: [{ name: "shop_wrong" }] }));
+  const { user, finish, rollBack } = await start(file(1));
+  const separated = file(2, { behaviour: "fail", networks: [{ name: "shop_wrong" }] });
+  await expect(user.deploy(separated)).rejects.toThrow("the running version of shop-web cannot reach shop-worker");
+  await finish(user.deploy(separated, { mayRevert: false }));
   await expect(rollBack(1)).rejects.toThrow("shop-web would share no network with shop-worker");
 });
 
