@@ -1,3 +1,4 @@
+import type { ServiceEntity } from "@keelson/services/client";
 import { PAGE_BYTES_MAX } from "@keelson/services/definition";
 import { CommandError, type Context } from "../io.ts";
 import { resolveNames } from "../resolve.ts";
@@ -26,6 +27,10 @@ async function readPage({ io }: Context, path: string | undefined): Promise<stri
   return page;
 }
 
+/** The endpoints lack a host that a deploy is still removing. */
+const hasHost = ({ access, endpoints }: ServiceEntity): boolean =>
+  access !== undefined || endpoints.some((one) => /^https?:\/\//.test(one));
+
 /** Runs `fleetctl maintenance on|off`, for services or for all services of a project that have a host. */
 export async function setMaintenance(
   context: Context,
@@ -39,7 +44,7 @@ export async function setMaintenance(
   const targets = await resolveNames(context, names, { kinds: ["project", "service"], isChanging: true });
   const chosen = targets.flatMap((target) => {
     if (target.kind === "service") return target.name;
-    const hosted = target.services.filter(({ endpoints }) => endpoints.some((one) => /^https?:\/\//.test(one)));
+    const hosted = target.services.filter((one) => hasHost(one) || (state === "off" && one.isInMaintenance));
     if (hosted.length === 0) throw new CommandError(`no service of the project ${target.name} has a host`);
     return hosted.map(({ name }) => name);
   });

@@ -8,9 +8,8 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import { findAddressOwner } from "../agent/proxy-sync.ts";
 import type { IngressEntity } from "../api/entities.ts";
 import { COPY_WARNING, isCopy } from "../core/copy.ts";
-import { admit } from "../gate/gate.ts";
 import { checkIngressMachines } from "../gate/ingress-ports.ts";
-import { NextState } from "../gate/next-state.ts";
+import { planMaintenance } from "../releases/core/commands/maintenance.ts";
 import { existing } from "../releases/stored.ts";
 import { certificateEntities } from "../traffic/certificates/describe.ts";
 import { acmeHosts } from "../traffic/core/certificates.ts";
@@ -87,20 +86,13 @@ async function checkFloatingAddress(view: ServiceView, address: string): Promise
 
 /** `PUT /services/:name/maintenance`. */
 export async function setMaintenance(
-  parts: Parts,
+  parts: Pick<Parts, "view" | "writer">,
   name: string,
   maintenance: ServiceRecord["maintenance"],
 ): Promise<void> {
   const { view, writer } = parts;
   if (maintenance !== undefined) requireFeature(view, "maintenance");
-  await writer.attempt(() => {
-    const record = existing(parts, name);
-    if (maintenance !== undefined && record.wanted.settings.hosts.length === 0)
-      throw new ServiceError(`${name} has no Host=, so the ingress has no requests to answer for it`);
-    const next = new NextState(view, "command");
-    next.update(name, { maintenance });
-    return { ...admit(next), then: undefined };
-  });
+  await writer.attempt(() => ({ ...planMaintenance(view, existing(parts, name), maintenance), then: undefined }));
 }
 
 /** While the CA stays the same, so do its profile and account binding. An empty profile selects the CA's default. */

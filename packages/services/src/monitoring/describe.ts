@@ -59,6 +59,7 @@ export function createDescriber(
     const { name, address, generation, requested, phase, wanted, failure, history } = record;
     const seen = observe(view, record);
     const atomic = describeAtomicDeploy(view, record);
+    const hasHosts = wanted.settings.hosts.length > 0 || rules.some(({ service }) => service === name);
     const nameOf = (id: MachineId | undefined) => id && view.nameOf(id);
     return {
       name,
@@ -107,7 +108,7 @@ export function createDescriber(
         code: failure.reason === CLEAN_EXIT ? "clean-exit" : undefined,
       },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
-      access: wanted.settings.hosts.length === 0 ? undefined : listAccess(rules, [name]),
+      access: hasHosts ? listAccess(rules, [name]) : undefined,
       amendments: describeNotes(record, all, rules),
       givenAdvice: phase === "destroying" ? undefined : record.givenAdvice,
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),

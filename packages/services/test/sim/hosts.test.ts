@@ -2,8 +2,7 @@
 // projects.
 import { listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { expect, it, onTestFinished } from "vitest";
-import { admit } from "../../src/gate/gate.ts";
-import { NextState } from "../../src/gate/next-state.ts";
+import { setMaintenance } from "../../src/handlers/ingress.ts";
 import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
 import { listHostRules, listListenerRules } from "../../src/traffic/core/host-rules.ts";
@@ -12,6 +11,7 @@ const SHOP = { host: "shop.test", prefix: "" };
 const WWW = { host: "www.test", prefix: "" };
 const ADMIN = { host: "shop.test", prefix: "/admin" };
 const ANN = { user: "ann", hash: `{SHA}${"a".repeat(27)}=` };
+const PAGE = { page: "Back soon", exempt: [] };
 const TO_SHOP = [{ scope: WWW, to: "https://shop.test", status: 301 as const }];
 
 const define = (name: string, version: number, more: Partial<FileService> = {}): FileService => ({
@@ -47,6 +47,8 @@ async function start() {
     user,
     finish,
     visit,
+    setPage: (name: string, page: typeof PAGE | undefined) =>
+      sim.fleet.drive(setMaintenance({ view: sim.view, writer: sim.fleet.writer }, name, page)),
     deploy: (...file: FileService[]) => finish(user.deploy(file, { isPruning: true })),
     rollBack: (release?: number) => finish(user.call("rollbackProject", { release }, "shop")),
   };
@@ -152,11 +154,32 @@ it("keeps a host with its service if its move to another project fails", async (
 });
 
 it("shows the maintenance page also at a path that another service takes over", async () => {
-  const { sim, deploy, visit } = await start();
+  const { deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));
-  const next = new NextState(sim.view, "command");
-  next.update("shop-web", { maintenance: { page: "Back soon", exempt: [] } });
-  await sim.fleet.drive(sim.fleet.writer.attempt(() => ({ ...admit(next), then: undefined })));
+  await setPage("shop-web", PAGE);
   await deploy(define("web", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [ADMIN] }));
   expect(visit("shop.test", "/admin")).toBe("the maintenance page");
+});
+
+it("does not bring back a maintenance page that has ended after a rename", async () => {
+  const { deploy, rollBack, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await setPage("shop-web", PAGE);
+  await deploy(define("app", 1, { hosts: [SHOP] }));
+  expect(visit("shop.test")).toBe("the maintenance page");
+  await setPage("shop-app", undefined);
+  await rollBack();
+  expect(visit("shop.test")).toBe("shop-web for all");
+});
+
+it.for(["shop-web", "shop-proxy"])("shows the page of %s while a deploy moves its host, and after", async (name) => {
+  const { sim, user, deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await user.deploy([define("web", 1), define("proxy", 1, { hosts: [SHOP], minReadyMs: 30_000 })]);
+  await sim.fleet.run(10_000);
+  expect(visit("shop.test")).toBe("shop-web for all");
+  await setPage(name, PAGE);
+  expect(visit("shop.test")).toBe("the maintenance page");
+  await user.settle();
+  expect(visit("shop.test")).toBe("the maintenance page");
 });
