@@ -6,11 +6,15 @@ const TEXT = `services:
   web: {image: web, depends_on: [db], pre_start: [command: migrate, command: seed]}
   db: {image: db, pre_start: [command: repair]}`;
 
+async function readSpecs(text: string) {
+  const stat = (path: string) => (path === "compose.yaml" ? { size: 0, isDirectory: false } : undefined);
+  const project = loadProject({ stat, readText: () => text, env: {} }, { paths: ["compose.yaml"], name: "shop" });
+  return await readComposeSpecs(project, async () => []);
+}
+
 /** Selects `web` in a cluster that has all services of the file. */
 async function select({ isOneOff = false, stopped = "" }): Promise<string[]> {
-  const stat = (path: string) => (path === "compose.yaml" ? { size: 0, isDirectory: false } : undefined);
-  const project = loadProject({ stat, readText: () => TEXT, env: {} }, { paths: ["compose.yaml"], name: "shop" });
-  const specs = await readComposeSpecs(project, async () => []);
+  const specs = await readSpecs(TEXT);
   const existing = specs.map(({ stem }) => ({ name: `shop-${stem}`, stopped: stem === stopped ? {} : undefined }));
   return selectServices(specs, ["web"], existing, { isOneOff }).map(({ stem }) => stem);
 }
@@ -22,4 +26,20 @@ it("deploys the pre_start hooks of a service with it, and leaves its running dep
 it("deploys only the hooks of the services that a one-off command starts", async () => {
   expect(await select({ isOneOff: true })).toEqual(["web"]);
   expect(await select({ isOneOff: true, stopped: "db" })).toEqual(["web", "db", "db-pre-start-1"]);
+});
+
+const SITE = `services:
+  web: {image: web, depends_on: [api], x-fleet: {Port: 80/http, Host: a.test, AllowIP: 192.0.2.1}}
+  api: {image: api, x-fleet: {Port: 80/http, Host: a.test/api}}`;
+
+it("refuses a path without the service from which it inherits a list, unless the cluster has that list", async () => {
+  const specs = await readSpecs(SITE);
+  const problem = "a.test/api of shop-api inherits AllowIP= from shop-web";
+  expect(() => selectServices(specs, ["api"], [])).toThrow(problem);
+  expect(() => selectServices(specs, ["web"], [], { isOneOff: true })).toThrow(problem);
+  expect(() => selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access: [] }])).toThrow(problem);
+
+  const access = [{ place: "a.test", networks: ["192.0.2.1"] }];
+  expect(selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access }])).toHaveLength(1);
+  expect(selectServices(specs, ["web"], [])).toHaveLength(2);
 });

@@ -2,6 +2,7 @@ import { nameOf } from "@keelson/compose";
 import { serviceName } from "@keelson/services/definition";
 import { FLEET_SECTION } from "@keelson/unit";
 import { DeployError } from "./host.ts";
+import { checkInheritedLists, type DeployedLists } from "./inherited-lists.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 const nameInCluster = (spec: ServiceSpec): string =>
@@ -16,7 +17,7 @@ const nameInCluster = (spec: ServiceSpec): string =>
 export function selectServices(
   specs: readonly ServiceSpec[],
   names: readonly string[],
-  existing: readonly { readonly name: string; readonly stopped?: object }[],
+  existing: readonly (DeployedLists & { readonly stopped?: object })[],
   { isOneOff = false } = {},
 ): ServiceSpec[] {
   const find = (name: string) => specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
@@ -38,6 +39,8 @@ export function selectServices(
     }
   }
   const selected = specs.filter((spec) => chosen.has(spec));
+  const sent = selected.filter((spec) => !(isOneOff && named.has(spec)));
+  checkInheritedLists(new Map(specs.map((spec) => [nameInCluster(spec), spec])), sent.map(nameInCluster), existing);
   // The first specification carries the errors of the whole project.
   if (specs[0] !== undefined && !chosen.has(specs[0])) selected[0]?.errors.push(...specs[0].errors);
   return selected;
