@@ -425,6 +425,8 @@ export const ProjectRestore = Undoable.extend({
   remaining: texts.optional(),
   /** For a recovery: the secrets that return with the data, and the contents that they get. */
   secrets: z.record(text, text).optional(),
+  /** For a recovery: the hosts and paths that are left without a service, although the restored release had hosts. */
+  lostHosts: texts.optional(),
   /** The services that the restore before it has left stopped. */
   heldServices: texts.optional(),
   isCancelled: flag,

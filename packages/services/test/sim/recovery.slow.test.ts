@@ -1,9 +1,10 @@
 // What a new cluster gets back from the off-site location. The judge checks the same at random.
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
-import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { listMembers } from "../../src/core/history.ts";
+import { defineService, type FileService, type SimOperator } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
-import { describeShop } from "../../src/testing/sim-shop.ts";
+import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
 import { LOGGED, recover, start } from "./shop-stories.ts";
 
@@ -372,4 +373,68 @@ it("recovers a stopped database to the time of its restore, and not to the end o
   await pass(3);
   const { sim } = await recover(shop);
   expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});
+
+describe("a recovery of a project that was rearranged after its last backup", () => {
+  const hosts = [{ host: "shop.test", prefix: "" }];
+  const data = { declared: ["/data"], mounts: { "/data": "shop_db" } };
+  const define = (name: string, more: Partial<FileService> = {}): FileService => ({
+    name,
+    version: 1,
+    image: `${name}:1`,
+    replicas: 1,
+    minReadyMs: 0,
+    ...more,
+  });
+  const db = define("db", data);
+  const app = define("app", { after: ["db"] });
+  const newApp = { ...app, version: 2, image: "app:2" };
+
+  /** Loses the cluster while the backup after a change is being uploaded. */
+  async function recoverAfter(file: FileService[], change: (operator: SimOperator) => Promise<unknown>) {
+    await using shop = await SimShop.start();
+    const { sim, operator } = shop;
+    await shop.deploy(file);
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    sim.disks.onTask = ({ task }) => (task.type === "upload" ? 5 * MINUTE_MS : 200);
+    await change(operator);
+    await operator.settle();
+    await sim.fleet.run(2 * MINUTE_MS);
+    const { view } = (await recover(shop)).sim;
+    const images = listMembers(view, "shop").map(({ history, good }) => {
+      return history.find(({ revision }) => revision === good?.revision)?.image;
+    });
+    return { images, ...view.get("restore", "shop")?.end };
+  }
+
+  it("creates a service again that was destroyed for a rename", async () => {
+    const result = await recoverAfter([db], async (operator) => {
+      await operator.call("destroyService", {}, "shop-db");
+      await operator.settle();
+      await operator.deploy([define("pg", data)]);
+    });
+    expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
+  });
+
+  it("returns a volume to the service that had it", async () => {
+    const later = [define("db", { version: 2, image: "db:2" }), define("files", data)];
+    const result = await recoverAfter([db], (operator) => operator.deploy(later, { forgetData: ["shop_db"] }));
+    expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
+  });
+
+  it("destroys the successor of a service that it brings back", async () => {
+    const later = [db, newApp, define("caddy", { hosts })];
+    const result = await recoverAfter([db, app, define("nginx", { hosts })], (operator) =>
+      operator.deploy(later, { isPruning: true }),
+    );
+    expect(result).toMatchObject({ images: ["app:1", "db:1", "nginx:1"], isSuccess: true });
+  });
+
+  it("does not report success if the site is left without a service", async () => {
+    const later = [db, app, define("nginx", { hosts, after: ["app"] })];
+    const result = await recoverAfter([db, { ...app, hosts }], (operator) => operator.deploy(later));
+    expect(result.isSuccess).toBe(false);
+    expect(result.message).toContain("no service answers at shop.test until you deploy the project");
+  });
 });

@@ -2,10 +2,10 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
-import type { ServiceRecord, Spec, VolumeRecord } from "@keelson/service-records/schemas";
+import type { SavedRelease, ServiceRecord, Spec, VolumeRecord } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
-import { listStoredReleases } from "../../core/catalog.ts";
+import { listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { findRunningSpec, isWaitingForData } from "../../core/progress.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
@@ -91,6 +91,16 @@ export function hashCode(view: ServiceView, volume: VolumeRecord): string | unde
     return part === undefined ? [] : [record.name, part];
   });
   return services.length === 0 ? undefined : hashValue(parts);
+}
+
+/** Returns what `hashCode` would if the present dependents of a volume returned to a saved release. */
+export function hashSavedCode(view: ServiceView, volume: VolumeRecord, { services }: SavedRelease): string {
+  const parts = listDependents(view, volume).flatMap(({ name, wanted }) => {
+    const saved = readOwn(services, name);
+    const part = isMigration(wanted) ? saved?.hash : saved?.image;
+    return part === undefined ? [] : [name, part];
+  });
+  return hashValue(parts);
 }
 
 /** Reports whether a restore has given a volume other data, and a service does not run the release of that data yet. */

@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Choice, type ProjectRestore, ServiceError, type VolumeRecord } from "@keelson/service-records/schemas";
-import { findProject, listDependents, readCode } from "../../backups/core/code.ts";
+import { findProject, hashSavedCode, listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
@@ -11,13 +11,15 @@ import type { Situation } from "../../backups/core/transaction.ts";
 import { readVolumes } from "../../backups/core/usage.ts";
 import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
+import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { listSecretUsers, selectReturningSecrets } from "./data-secrets.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
 
 /**
  * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
- * wanted. So only the services that could have changed a volume since go back, together with those that they have replaced.
+ * wanted. So only the services that could have changed a volume since go back. If the project has been rearranged,
+ * those may not work without the others, and so the whole release returns.
  */
 function listOutpaced(view: ServiceView, { release, selections }: RestorePoint, choices: readonly Choice[]): string[] {
   // Only the earlier release can replay a log that has been turned off since.
@@ -25,16 +27,24 @@ function listOutpaced(view: ServiceView, { release, selections }: RestorePoint, 
     ({ volume, replay }) => replay !== undefined && readCode(view, volume) === undefined,
   );
   const lacksLog = (id: string) => givenUp.some(({ backup }) => backup?.log?.volumes.includes(id));
-  const changed: VolumeRecord[] = [];
+  const changed = new Map<VolumeRecord, string>();
   for (const [id, saved] of Object.entries(release.volumes)) {
     const targetId = choices.find(({ from }) => from?.repository === id)?.volume ?? id;
     const target = view.get("volume", targetId);
-    if (target !== undefined && ((readCode(view, target) ?? saved) !== saved || lacksLog(id))) changed.push(target);
+    if (target !== undefined && ((readCode(view, target) ?? saved) !== saved || lacksLog(id)))
+      changed.set(target, saved);
   }
-  const dependents = changed.flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
-  const pruned = Object.keys(release.services).filter((name) => !view.get("service", name) && view.get("pruned", name));
-  const own = dependents.filter((name) => view.get("service", name)?.wanted.runtime.project === release.project);
-  return own.length === 0 ? [] : [...new Set([...own, ...pruned])].sort();
+  const members = listMembers(view, release.project).map(({ name }) => name);
+  const dependents = [...changed.keys()].flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
+  const own = members.filter((name) => dependents.includes(name));
+  if (own.length === 0) return [];
+  const earlier = Object.keys(release.services);
+  const hasLostService = earlier.some((name) => !members.includes(name));
+  const hasLostDependent = [...changed].some(([volume, saved]) => hashSavedCode(view, volume, release) !== saved);
+  if (!hasLostService && !hasLostDependent) return own;
+  // A later service with data of its own stays, or the project would go on without that data.
+  const stateless = members.filter((name) => listStoredVolumes(view, name).length === 0);
+  return [...new Set([...own, ...earlier, ...stateless])].sort();
 }
 
 /** Reports whether a volume has gone to another project until some time. That project restores it then. */

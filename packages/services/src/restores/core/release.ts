@@ -88,6 +88,20 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   return { ...planRestore(view, proposals, { ...options, project }), left };
 }
 
+/** Returns the services as the release would leave them, and the hosts that it would cost. @throws ServiceError */
+function rehearse(situation: Situation, restore: ProjectRestore, files: ReleaseFiles) {
+  const { changes, displaced } = planBatch(situation, restore, files, true);
+  const records = changes.map(({ record }) => record);
+  return { records, ...findLostHosts(situation.view, files.saved, records, displaced) };
+}
+
+/** Nobody can be asked during a recovery. So it notes the hosts that it strands, and reports them when it ends. */
+function noteLostHosts(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): ProjectRestore {
+  if (restore.cause !== "recovery" || restore.lostHosts !== undefined) return restore;
+  const { places, stranded } = rehearse(situation, restore, files);
+  return { ...restore, lostHosts: stranded === undefined ? [] : [...places] };
+}
+
 /**
  * Returns warnings about the restrictions and the hosts of the release.
  *
@@ -99,9 +113,7 @@ export function checkRelease(
   files: ReleaseFiles,
   isForced = false,
 ): string[] {
-  const { changes, displaced } = planBatch(situation, restore, files, true);
-  const records = changes.map(({ record }) => record);
-  const { places, stranded } = findLostHosts(situation.view, files.saved, records, displaced);
+  const { records, places, stranded } = rehearse(situation, restore, files);
   const loss = `no service would answer at ${places.join(", ")}`;
   if (stranded !== undefined && !isForced)
     throw new ServiceError(
@@ -131,10 +143,11 @@ export function planRelease(
     .map(([name, content]) => view.put("secret", name, { content, updatedMs: nowMs }));
   if (secrets.length > 0) return { conditions: guards, writes: [...secrets.slice(0, SECRETS_MAX), serial] };
   const { conditions, writes, left } = planBatch(situation, restore, files, false);
+  const noted = noteLostHosts(situation, restore, files);
   const next: ProjectRestore =
     left.length > 0
-      ? { ...restore, remaining: left }
-      : { ...restore, phase: "starting", remaining: undefined, heldServices: undefined };
+      ? { ...noted, remaining: left }
+      : { ...noted, phase: "starting", remaining: undefined, heldServices: undefined };
   return {
     conditions: [...guards, ...conditions],
     writes: [...writes, view.put("restore", restore.project, next)],

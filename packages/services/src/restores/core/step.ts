@@ -184,7 +184,7 @@ function describeKept(view: ServiceView, { project }: ProjectRestore): string {
 function awaitServices(step: Step): void {
   const { view, restore } = step;
   if (listStarting(view, restore).length > 0) return;
-  const { kind, atMs } = restore;
+  const { kind, atMs, lostHosts = [] } = restore;
   const failures = restore.services.flatMap((name) => {
     const { failure } = view.get("service", name) ?? {};
     return failure === undefined ? [] : { name, ...failure };
@@ -195,10 +195,13 @@ function awaitServices(step: Step): void {
     kind === "undo"
       ? `returned to the data and the release from before ${formatInstant(atMs)}`
       : `restored release ${number} and its data`;
-  const outcome = failure === undefined ? "" : `, but ${failure.name} has failed: ${failure.reason}`;
+  const problems: string[] = [];
+  if (failure !== undefined) problems.push(`${failure.name} has failed: ${failure.reason}`);
+  if (lostHosts.length > 0) problems.push(`no service answers at ${lostHosts.join(", ")} until you deploy the project`);
+  const outcome = problems.length === 0 ? "" : `, but ${problems.join(", and ")}`;
   finish(
     step,
-    failure === undefined,
+    problems.length === 0,
     `${done}${outcome}${describeStopped(view, restore)}${describeKept(view, restore)}${describeWayBack(view, restore)}`,
   );
 }
