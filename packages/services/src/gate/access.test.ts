@@ -84,6 +84,12 @@ it("does not open a path between the old and the new rules of a deploy", () => {
   expect(listUsers(cluster, "old/api")).toBe("ann");
 });
 
+it("keeps the password of a path whose host a deploy of another service gives up", () => {
+  const cluster = new TestCluster().run(define("web", "old:ann")).run(define("api", "old/api"));
+  expect(listUsers(cluster.run(define("web", "new:ann", 2)), "old/api")).toBe("ann");
+  expect(listUsers(cluster.run(define("api", "old/api", 2)), "old/api")).toBe("everybody");
+});
+
 it("lifts a restriction when the deploy that has asked for that completes", () => {
   const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
   cluster.deploy(define("web", "a", 2));

@@ -100,10 +100,20 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
   }
 }
 
-/** A deploy has not asked to admit anybody to a service that it is going to prune. */
+/** Returns the services outside of a deploy that inherit a list from a host or a path which the deploy gives up. */
+function listLeftBehind(next: NextState, before: Ingress, after: readonly HostRule[]): ServiceRecord[] {
+  const gone = before.wanted.filter((rule) => !after.some((one) => isSamePlace(one, rule)));
+  const losesGuard = (rule: HostRule) =>
+    ACCESS_KINDS.some((kind) => gone.some((one) => one === findGuard(before.wanted, rule, kind)));
+  const isDeployed = (name: string) => next.consent.together?.some((one) => one.name === name) === true;
+  const names = after.filter((rule) => !isDeployed(rule.service) && losesGuard(rule)).map(({ service }) => service);
+  return names.map((name) => next.get(name));
+}
+
+/** A deploy has not asked to admit anybody to a service that it is going to prune, or leaves behind on a host. */
 function keepOrphansRestricted(next: NextState, before: Ingress): void {
   const after = listWantedRules(next.list());
-  for (const orphan of next.listOrphans()) {
+  for (const orphan of new Set([...next.listOrphans(), ...listLeftBehind(next, before, after)])) {
     const others = after.filter(({ service }) => service !== orphan.name);
     const keep = (spec: Spec) => {
       const rules = [...buildRules(orphan.name, spec.settings), ...others];
