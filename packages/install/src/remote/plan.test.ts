@@ -9,7 +9,9 @@ import { parseSurvey, type Survey } from "./core/survey.ts";
 import { planRemoteInstall, type RemoteRequest } from "./plan.ts";
 
 const RECORDED = readFileSync(new URL("../../test/testdata/survey-bond-raid.txt", import.meta.url), "utf8");
-const SURVEY = parseSurvey(`Welcome, says a login script.\n${RECORDED}`);
+/** The recording lacks the first sectors of the disks. This one has GRUB's name and the signature of an MBR. */
+const FIRST_SECTOR = `@keelson first-sectors\nvda ${Buffer.from("GRUB GRUB").toString("hex").padEnd(1_020, "0")}55aa`;
+const SURVEY = parseSurvey(`Welcome, says a login script.\n${FIRST_SECTOR}\n${RECORDED}`);
 const HEAD = "variant: keelson\nversion: 1.0.0\n";
 const ENCRYPTED = `${HEAD}boot_device: { luks: { tpm2: true } }\n`;
 const MIRRORED = `${HEAD}boot_device: { mirror: { devices: [/dev/sdb, /dev/sda] } }\n`;
@@ -77,6 +79,14 @@ describe("the plan of an installation over SSH", () => {
         create  Keelson OS 1.0.0 (metal) on a mirror of /dev/sdb (6.4 GB, QEMU HARDDISK, serial S4X1) and /dev/sda (6.4 GB, QEMU HARDDISK, serial S4X2)
         update  from https://updates.example, which must publish the flavor metal"
     `);
+  });
+
+  it("warns if no disk can have started the running system", async () => {
+    const { blocks } = parseSurvey(`\n${RECORDED}`);
+    expect((await plan({ survey: { blocks } })).description.at(-1)).toContain(
+      "no disk of this server has a boot loader",
+    );
+    expect((await plan()).description.join()).not.toContain("warning");
   });
 
   it("keeps a bond with its options and MAC address, and a VLAN with its MTU", async () => {

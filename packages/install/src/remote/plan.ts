@@ -3,7 +3,7 @@ import { readBootDevice } from "../boot-device.ts";
 import { describeDisk } from "../core/choice.ts";
 import { InstallError } from "../core/errors.ts";
 import type { FileChanges } from "./core/butane.ts";
-import { type DiskPlan, type DiskRequest, planDisks } from "./core/disks.ts";
+import { type DiskPlan, type DiskRequest, isBootedFromOutside, planDisks } from "./core/disks.ts";
 import type { LiveFlavor } from "./core/manifest.ts";
 import { translateNetwork } from "./core/network.ts";
 import { describeNetwork, networkFilesIn, type Texts } from "./core/network-files.ts";
@@ -15,6 +15,8 @@ import type { LiveFiles } from "./live-files.ts";
 import { readMachineFile } from "./machine-file.ts";
 
 const NO_DISKS: DiskPlan = { system: [], erased: [], left: [], untouched: [] };
+const BOOTED_FROM_OUTSIDE =
+  'warning: no disk of this server has a boot loader, so its provider seems to supply the kernel. Keelson OS starts only if the server boots from its disk: choose that in the provider\'s settings first, such as "Direct Disk" at Linode';
 
 /** What an operator asks for. */
 export interface RemoteRequest extends DiskRequest {
@@ -103,6 +105,7 @@ export async function planRemoteInstall(survey: Survey, request: RemoteRequest):
   const description = [
     ...Object.entries(rows).flatMap(([verb, lines]) => lines.map((line) => `  ${verb.padEnd(8)}${line}`)),
     ...(updates.problem === undefined || isRecovery ? [] : [updates.problem]),
+    ...(isBootedFromOutside(disks) ? [BOOTED_FROM_OUTSIDE] : []),
   ];
   const job = {
     butane,

@@ -45,6 +45,12 @@ export function planDisks(hardware: Hardware, request: DiskRequest): DiskPlan {
   return { system, erased, left, untouched: [...left, ...unnamed] };
 }
 
+/** Reports whether the system that a plan replaces is running, although no disk of the server could have started it. */
+export function isBootedFromOutside({ system, erased, untouched }: DiskPlan): boolean {
+  const written = [...system, ...erased];
+  return written.some(({ hasRoot }) => hasRoot) && ![...written, ...untouched].some(({ isBootable }) => isBootable);
+}
+
 function propose(disks: readonly ServerDisk[], excluded: readonly ServerDisk[]): readonly ServerDisk[] {
   const proposal = proposeDisks(disks, excluded);
   if ("disks" in proposal) return proposal.disks;
