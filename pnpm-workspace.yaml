@@ -23,39 +23,40 @@ publicHoistPattern:
 
 # One version of everything; packages say "catalog:".
 catalog:
-  "@biomejs/biome": 2.6.8
-  "@bufbuild/buf": 1.75.0
+  "@biomejs/biome": 2.6.12
+  "@bufbuild/buf": 1.76.0
   "@bufbuild/protobuf": 2.17.0
   "@bufbuild/protoc-gen-es": 2.17.0
   "@grpc/grpc-js": 1.14.7
   "@jridgewell/sourcemap-codec": 1.6.0
   "@types/node": ^26.0.0
   "@types/ws": 8.18.2
-  "@vitest/coverage-v8": 5.1.1
+  "@vitest/coverage-v8": 5.1.2
   age-encryption: 0.3.1
-  ajv: 8.17.1
+  ajv: 8.21.0
   ajv-draft-04: 1.0.0
   axe-core: 4.14.1
   classic-level: 3.0.0
   commander: 15.1.0
   core-js: 3.52.0
-  croner: 11.2.0
+  croner: 11.2.2
   dbus-next: 0.10.2
   esbuild: 0.28.2
   etcd3: 1.1.2
+  # In version 5, fc.assert returns a promise, so the property tests that do not await it would check nothing.
   fast-check: 4.10.2
-  grpc-js-reflection-client: 1.4.2
-  knip: 6.56.0
+  grpc-js-reflection-client: 1.4.3
+  knip: 6.57.0
   node: 26.15.1
-  oxlint: 1.99.0
+  oxlint: 1.100.0
   oxlint-tsgolint: 7.1.2000
   pino: 10.4.0
   smol-toml: 1.9.1
-  turbo: 2.11.11
+  turbo: 2.11.19
   typedoc: 0.28.20
   typescript: 7.1.2
-  vitest: 5.1.1
-  ws: 8.23.0
+  vitest: 5.1.2
+  ws: 8.23.4
   yaml: 2.9.1
   zod: 4.6.7
 

@@ -6,8 +6,7 @@ import { eventually, type TempDir, tempDir } from "@keelson/testkit";
 
 /** The command line of Chromium, or the reason why there is none. */
 export type FoundBrowser =
-  | { readonly ok: true; readonly argv: readonly string[] }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly argv: readonly string[] } | { readonly ok: false; readonly reason: string };
 
 const FLAGS = [
   "--headless=new",

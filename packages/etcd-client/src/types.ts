@@ -9,9 +9,7 @@ export type Bytes = string | Uint8Array;
 
 /** One key; all keys with a prefix (`""` for every key); or the range `[from, to)`, which has no end without `to`. */
 export type KeyRange =
-  | { readonly key: Bytes }
-  | { readonly prefix: Bytes }
-  | { readonly from: Bytes; readonly to?: Bytes | undefined };
+  { readonly key: Bytes } | { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes | undefined };
 
 /** A user with the password, for whom the client fetches and renews tokens; or a token that the caller obtained. */
 export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };

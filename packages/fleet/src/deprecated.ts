@@ -16,8 +16,7 @@ import type { Clock } from "@keelson/types";
 
 /** @deprecated use `Write` of `@keelson/coordination`, with the `lease` of the session */
 export type Write =
-  | StoreWrite
-  | { readonly type: "put"; readonly key: string; readonly value: string; readonly session: Session };
+  StoreWrite | { readonly type: "put"; readonly key: string; readonly value: string; readonly session: Session };
 
 /** @deprecated use `EtcdStore`, and close its client yourself */
 export class EtcdFleetStore extends EtcdStore implements AsyncDisposable {

@@ -11,16 +11,7 @@ import { tool } from "./tool.ts";
 export const LIVE_DIRECTORY = "/run/keelson/live";
 
 type TextColumn =
-  | "model"
-  | "serial"
-  | "wwn"
-  | "tran"
-  | "mountpoint"
-  | "fstype"
-  | "uuid"
-  | "label"
-  | "partlabel"
-  | "parttype";
+  "model" | "serial" | "wwn" | "tran" | "mountpoint" | "fstype" | "uuid" | "label" | "partlabel" | "parttype";
 
 /** A device of `lsblk --json`. */
 interface Device extends Readonly<Record<TextColumn, string | null>> {

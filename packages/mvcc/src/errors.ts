@@ -4,11 +4,7 @@ import { CoreError, type ErrorDetails, type LeaseId, type Revision } from "@keel
  * The errors with which a store refuses a request. `etcdText` is exactly the text with which etcd answers the client.
  */
 export type MvccError =
-  | CompactedError
-  | FutureRevisionError
-  | KeyNotFoundError
-  | LeaseNotFoundError
-  | DuplicateKeyError;
+  CompactedError | FutureRevisionError | KeyNotFoundError | LeaseNotFoundError | DuplicateKeyError;
 
 /** The revision of a read, watch or compaction was compacted. */
 export class CompactedError extends CoreError<"ERR_COMPACTED"> {

@@ -12,8 +12,7 @@ const LIMIT = 2n ** 63n;
 
 /** A parsed duration, or the text of Go's error. */
 export type ParsedDuration =
-  | { readonly ms: number; readonly error?: undefined }
-  | { readonly ms?: undefined; readonly error: string };
+  { readonly ms: number; readonly error?: undefined } | { readonly ms?: undefined; readonly error: string };
 
 /**
  * Parses a duration as Go's `time.ParseDuration` does: `300ms`, `.5s`, `1h30m`, `-2m`, `0`. Milliseconds have a fraction when

@@ -16,14 +16,7 @@ export type LoadState = "stub" | "loaded" | "not-found" | "bad-setting" | "error
 
 /** Active state of a unit; the last two do not occur for services. Source: `systemctl --state=help`, "unit active states". */
 export type ActiveState =
-  | "active"
-  | "reloading"
-  | "inactive"
-  | "failed"
-  | "activating"
-  | "deactivating"
-  | "maintenance"
-  | "refreshing";
+  "active" | "reloading" | "inactive" | "failed" | "activating" | "deactivating" | "maintenance" | "refreshing";
 
 /** Status of a unit. Source: org.freedesktop.systemd1(5), Unit and Service objects. */
 export interface UnitStatus {

@@ -1,14 +1,7 @@
 import { isBelow, isHiddenFrom } from "./paths.ts";
 
 export type V2Action =
-  | "get"
-  | "create"
-  | "set"
-  | "update"
-  | "delete"
-  | "compareAndSwap"
-  | "compareAndDelete"
-  | "expire";
+  "get" | "create" | "set" | "update" | "delete" | "compareAndSwap" | "compareAndDelete" | "expire";
 
 /** A node in a response. */
 export interface V2NodeView {

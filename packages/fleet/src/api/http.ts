@@ -7,13 +7,7 @@ export const BODY_BYTES_MAX = 1 << 20;
 
 /** What a call does. `unit-write` submits or removes a unit file; `unit-run` only uses texts that are there. */
 export type FleetAction =
-  | "status"
-  | "logs"
-  | "unit-texts"
-  | "unit-run"
-  | "unit-write"
-  | "machine-run"
-  | "machine-write";
+  "status" | "logs" | "unit-texts" | "unit-run" | "unit-write" | "machine-run" | "machine-write";
 
 /** Returns why the client may not do something, or undefined if it may. */
 export type Rights = (action: FleetAction) => string | undefined;

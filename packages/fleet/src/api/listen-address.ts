@@ -2,9 +2,7 @@ import { ConfigError } from "../errors.ts";
 
 /** Where a socket listens: the options of Node's `listen`. */
 export type Place =
-  | { readonly path: string }
-  | { readonly host: string; readonly port: number }
-  | { readonly fd: number };
+  { readonly path: string } | { readonly host: string; readonly port: number } | { readonly fd: number };
 
 /** An address of the API: `unix:///path`, `http://host:port`, `https://host:port`, or `fd:3` for a socket that systemd passed. */
 export interface ListenAddress {

@@ -126,8 +126,7 @@ export interface LoadedMachine extends Machine {
 
 /** Decision on one new unit. */
 export type Choice =
-  | { readonly action: "schedule"; readonly machineId: MachineId }
-  | { readonly action: "wait"; readonly reason: string };
+  { readonly action: "schedule"; readonly machineId: MachineId } | { readonly action: "wait"; readonly reason: string };
 
 /** Chooses a machine for a new unit without moving other units. */
 export function decide(job: Job, machines: readonly LoadedMachine[]): Choice {

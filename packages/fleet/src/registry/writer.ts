@@ -27,8 +27,7 @@ export function unitFileWrites(
 
 /** A result without a write, or a transaction with its result. */
 export type Attempt<T> =
-  | { readonly done: T }
-  | { readonly conditions: Condition[]; readonly writes: Write[]; readonly then: T };
+  { readonly done: T } | { readonly conditions: Condition[]; readonly writes: Write[]; readonly then: T };
 
 /**
  * Makes the changes of the API. Each is one transaction, conditional on the state that it is based on; when that has

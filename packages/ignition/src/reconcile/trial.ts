@@ -8,14 +8,7 @@ export const UNDO_UNIT = "keelson-apply-undo.service";
 
 /** Where a trial is, for the client that has begun it. `none`: this id has begun none. `replaced`: a later run has taken it over. */
 export type TrialPhase =
-  | "none"
-  | "replaced"
-  | "applying"
-  | "interrupted"
-  | "applied"
-  | "confirmed"
-  | "undoing"
-  | "undone";
+  "none" | "replaced" | "applying" | "interrupted" | "applied" | "confirmed" | "undoing" | "undone";
 
 /** The progress of the latest trial in this boot. */
 export interface TrialRun {

@@ -49,14 +49,7 @@ export function asRegistryError(error: unknown, registry: string): unknown {
 
 /** Cause of a {@link ContentError}. */
 export type ContentProblem =
-  | "digest"
-  | "size"
-  | "media-type"
-  | "encoding"
-  | "limit"
-  | "diff-id"
-  | "layers"
-  | "compression";
+  "digest" | "size" | "media-type" | "encoding" | "limit" | "diff-id" | "layers" | "compression";
 
 /** Content does not match its descriptor. It was discarded. */
 export class ContentError extends CoreError<"ERR_CONTENT"> {

@@ -2,14 +2,7 @@ import { parseSignal, UnitValueError } from "@keelson/unit";
 
 /** Result of a service, with the values of systemd's Result property. Source: systemd src/core/service.h, ServiceResult. */
 export type ServiceResult =
-  | "success"
-  | "exit-code"
-  | "signal"
-  | "core-dump"
-  | "timeout"
-  | "protocol"
-  | "resources"
-  | "start-limit-hit";
+  "success" | "exit-code" | "signal" | "core-dump" | "timeout" | "protocol" | "resources" | "start-limit-hit";
 
 /** Exit codes and signals listed in a setting. */
 export interface ExitSet {

@@ -23,8 +23,7 @@ export type ServiceType = "simple" | "exec" | "oneshot" | "notify";
 export type KillMode = "control-group" | "mixed" | "process" | "none";
 /** Destination of an output stream: the unit's journal, nothing, or a file. */
 export type Output =
-  | { readonly to: "journal" | "null" }
-  | { readonly to: "file" | "append" | "truncate"; readonly path: string };
+  { readonly to: "journal" | "null" } | { readonly to: "file" | "append" | "truncate"; readonly path: string };
 
 /** Settings of a service, with defaults and resolved specifiers. Times are in milliseconds. Source: systemd.service(5). */
 export interface ServiceConfig extends RestartSettings {

@@ -2,14 +2,7 @@ import { CoreError } from "@keelson/types";
 
 /** Reason why a request failed. */
 export type FetchProblem =
-  | "unreachable"
-  | "status"
-  | "missing"
-  | "timeout"
-  | "too-slow"
-  | "truncated"
-  | "too-large"
-  | "redirect";
+  "unreachable" | "status" | "missing" | "timeout" | "too-slow" | "truncated" | "too-large" | "redirect";
 
 /** A file could not be fetched. `details` has the URL (without credentials), the problem and the number of attempts. */
 export class OstreeFetchError extends CoreError<"ERR_OSTREE_FETCH"> {

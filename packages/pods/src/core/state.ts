@@ -7,14 +7,7 @@ export type Phase = (typeof PHASES)[number];
 
 /** State of a pod, as rkt prints it. */
 export type PodState =
-  | "embryo"
-  | "preparing"
-  | "aborted prepare"
-  | "prepared"
-  | "running"
-  | "exited"
-  | "exited garbage"
-  | "garbage";
+  "embryo" | "preparing" | "aborted prepare" | "prepared" | "running" | "exited" | "exited garbage" | "garbage";
 
 /** How a pod is run. */
 export interface RunRecord {

@@ -7,8 +7,7 @@ import { upstreamCache } from "./upstream-package.ts";
 
 /** The directory with the programs of some packages; or why they are not available, which a skipped test prints. */
 export type CondaPrograms =
-  | { readonly ok: true; readonly bin: string }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly bin: string } | { readonly ok: false; readonly reason: string };
 
 /** Installs packages of conda-forge that Debian lacks into the cache, under `name`. It needs micromamba, and the network only the first time. */
 async function condaPrograms(name: string, packages: readonly string[]): Promise<CondaPrograms> {

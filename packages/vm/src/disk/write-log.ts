@@ -9,8 +9,7 @@ const DATA_BYTES_MAX = 32 << 20;
 
 /** A request to a disk. `cut` discards unflushed writes; those that survived follow it, up to the next flush. */
 export type DiskRequest =
-  | { readonly kind: "write"; readonly offset: number; readonly data: Uint8Array }
-  | { readonly kind: "flush" | "cut" };
+  { readonly kind: "write"; readonly offset: number; readonly data: Uint8Array } | { readonly kind: "flush" | "cut" };
 
 /** Records all writes and flushes of a disk in a file, from which any earlier state of the disk can be restored. */
 export class WriteLog implements Disposable {
