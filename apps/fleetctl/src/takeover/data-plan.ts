@@ -35,8 +35,29 @@ export interface DataPlan {
 const UPDATE = "Run docker compose up -d first, so that the containers match the file";
 
 export async function planData(situation: Situation, findings: Findings): Promise<DataPlan> {
-  const { site, docker, replicas, forgetData } = situation;
+  const { docker, replicas } = situation;
   const { pairs, others, conflicts } = matchData(replicas, docker.containers, docker.volumes);
+  const { copies, inPlace } = await planPairs(situation, pairs, findings);
+  await checkReadFiles(situation, pairs, findings);
+  for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
+  checkVolumesByPath(situation, inPlace, findings);
+  const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
+  for (const other of others) await judgeOther(situation, other, findings);
+  for (const rivals of conflicts)
+    findings.refuse(
+      `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
+    );
+  for (const { name } of listWriters(docker.others, pairs))
+    findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
+  const copied = pairs.filter((pair) => !inPlace.includes(pair));
+  checkReaders(situation, copied, others, findings);
+  checkNewMounts(situation, findings);
+  return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
+}
+
+/** Decides for each pair whether its data is copied, is used in place, or needs neither. */
+async function planPairs(situation: Situation, pairs: readonly Pair[], findings: Findings) {
+  const { site, docker, forgetData } = situation;
   const copies: Copy[] = [];
   const inPlace: Pair[] = [];
   for (const pair of pairs) {
@@ -44,11 +65,11 @@ export async function planData(situation: Situation, findings: Findings): Promis
     const from = await probe(site.docker, ofDocker);
     const to = await probe(THIS_MACHINE, ofKeelson);
     const isMounted = docker.containers.some((one) => one.isRunning && one.mounts.some((m) => m.source === ofDocker));
+    const isUsedInPlace = site.address === undefined ? from.path === to.path : isOnlyRead(pair, docker.containers);
     // Docker creates a missing directory when it first starts a container.
     if (from.kind === "missing" && (isMounted || to.kind !== "missing"))
       findings.refuse(`${name} was moved or deleted after Docker had mounted it. Put it back`);
-    else if (site.address === undefined ? from.path === to.path : isOnlyRead(pair, docker.containers))
-      inPlace.push(pair);
+    else if (isUsedInPlace) inPlace.push(pair);
     else if (from.kind === "other") findings.refuse(`${name} is neither a directory nor a file. Remove its mount`);
     else if (from.kind === "missing") findings.plan(`create ${ofKeelson}, since ${name} does not exist yet`);
     else if (hasFiles(to) && forgetData.includes(name))
@@ -58,32 +79,34 @@ export async function planData(situation: Situation, findings: Findings): Promis
       await checkLinks(situation, pair, findings);
     }
   }
-  await checkReadFiles(situation, pairs, findings);
-  for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
+  return { copies, inPlace };
+}
+
+/** Refuses to use a directory in place if it has files of Docker's volumes. */
+function checkVolumesByPath({ docker }: Situation, inPlace: readonly Pair[], findings: Findings): void {
   const ofVolumes = [...docker.volumes.values()].filter((path) => path !== undefined).filter(isInDataRoot);
   for (const { name, ofDocker } of inPlace)
     if (ofVolumes.some((path) => overlap(path, ofDocker)))
       findings.refuse(
         `${name} is mounted by its path, but has files of Docker's volumes, which disappear with Docker. Mount the volume by its name, and run docker compose up -d`,
       );
-  const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
-  for (const other of others) await judgeOther(situation, other, findings);
-  for (const rivals of conflicts)
-    findings.refuse(
-      `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
-    );
-  for (const { name } of listWriters(docker.others, pairs))
-    findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
-  const copied = pairs.filter((pair) => !inPlace.includes(pair)).map(({ ofDocker }) => ofDocker);
+}
+
+/** Refuses if a container would keep reading Docker's side of a copy after the takeover. */
+function checkReaders(
+  { docker, forgetData }: Situation,
+  copied: readonly Pair[],
+  others: readonly OtherMount[],
+  findings: Findings,
+): void {
+  const sources = copied.map(({ ofDocker }) => ofDocker);
   // A service may also read Docker's volumes by their paths, as many backup programs do.
   const own = others.filter(({ counterpart }) => counterpart?.kind === "machine");
   const readers = [...docker.others, ...own.map(({ container, mount }) => ({ ...container, mounts: [mount] }))];
-  for (const { name } of listReaders(readers, copied).filter((reader) => !forgetData.includes(reader.name)))
+  for (const { name } of listReaders(readers, sources).filter((reader) => !forgetData.includes(reader.name)))
     findings.refuse(
       `${name} reads data that is copied, and would keep seeing Docker's old copy. Stop it, or remove that mount. If it does not need the current data, add --forget-data ${quoteShellWord(name)}`,
     );
-  checkNewMounts(situation, findings);
-  return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
 }
 
 /** What is used in place has no second copy, so the takeover makes one of everything that a container may write to. */

@@ -50,7 +50,7 @@ interface Attempt {
   readonly docker: DockerProject;
   /** What an earlier attempt, or an earlier takeover, has done. */
   readonly earlier: TakeoverRecord | undefined;
-  /** The same, if this attempt only has to start the services. */
+  /** Equals `earlier` if that attempt has already copied the data, so that only the services have to be started. */
   readonly switched: TakeoverRecord | undefined;
 }
 
@@ -84,12 +84,7 @@ export class Takeover {
       context.io.err(`${name} has already been taken over from Docker, so this is an ordinary deploy`);
       return undefined;
     }
-    if (phase === "returning" || phase === "returned" || (phase === "undoing" && flags.isDryRun))
-      throw new CommandError(`${name} is on its way back to Docker. Finish that with fleetctl destroy --to-docker`);
-    if (earlier !== undefined && phase !== "done" && earlier.address !== flags.address)
-      throw new CommandError(
-        `an earlier takeover of ${name} is unfinished. Repeat it with --from-docker${earlier.address ? ` --ssh ${earlier.address}` : ", and without --ssh"}`,
-      );
+    if (earlier !== undefined) checkResumable(name, earlier, flags);
     const site = await openSite(parts, local, flags.address);
     if (earlier?.phase === "undoing") {
       await destroyServices(context, earlier.services);
@@ -145,7 +140,8 @@ export class Takeover {
     const services = await adopt(plan.paths);
     await this.#showPlan(plan, transfer, backup);
     if (flags.isDryRun) return await steps.start(services);
-    return await this.#start(await this.#switch(situation, plan, transfer, backup, services), services, steps);
+    const record = await this.#switch(situation, plan, transfer, backup, services);
+    return await this.#start(record, services, steps);
   }
 
   async #showPlan({ steps }: Plan, transfer: Transfer, backup: Transfer): Promise<void> {
@@ -257,7 +253,8 @@ export class Takeover {
     } catch (error) {
       // Without an answer, the cluster may still start the services.
       const isRefused = error instanceof ApiError && error.status < 500;
-      if (io.signal.aborted || switched !== undefined || (mayHaveRun && !isRefused)) io.err(UNDECIDED);
+      const mayStillStart = mayHaveRun && !isRefused;
+      if (io.signal.aborted || switched !== undefined || mayStillStart) io.err(UNDECIDED);
       else await this.#undo(record, transfer, mayHaveRun);
       throw error;
     }
@@ -282,7 +279,8 @@ export class Takeover {
     try {
       await transfer.discard();
       const returning = { ...record, copies: record.copies.map(reverse) };
-      await (mayHaveRun ? handBack : finishReturn)(context, site, project, returning);
+      if (mayHaveRun) await handBack(context, site, project, returning);
+      else await finishReturn(context, site, project, returning);
     } catch (error) {
       io.err(
         "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, run fleetctl destroy --to-docker",
@@ -291,6 +289,18 @@ export class Takeover {
     }
     io.err(await describeReturn(site));
   }
+}
+
+/** Refuses a command that cannot continue from the record of an earlier one. @throws CommandError */
+function checkResumable(project: string, { phase, address }: TakeoverRecord, flags: TakeoverFlags): void {
+  const isReturning = phase === "returning" || phase === "returned";
+  // The command would first finish an interrupted undo, which a dry run must not do.
+  const isUndoBlocked = phase === "undoing" && flags.isDryRun;
+  if (isReturning || isUndoBlocked)
+    throw new CommandError(`${project} is on its way back to Docker. Finish that with fleetctl destroy --to-docker`);
+  if (phase === "done" || address === flags.address) return;
+  const option = address ? ` --ssh ${address}` : ", and without --ssh";
+  throw new CommandError(`an earlier takeover of ${project} is unfinished. Repeat it with --from-docker${option}`);
 }
 
 const listIds = (containers: readonly DockerContainer[]): string =>

@@ -53,15 +53,15 @@ export async function returnToDocker(
   const current = before?.containers.filter(({ service }) => project.services.has(service)) ?? [];
   const containers = current.map((container) => ({ ...container, isRunning: false }));
   const docker = await readDockerProject(site);
+  const isDeployed = services.length > 0;
   // Without services, the cluster has the newer data only if Docker has not run since the takeover.
-  const isNewer =
-    services.length > 0 || isRepeated || (before?.phase === "done" && !hasRunSince(before, docker.containers));
-  if (before?.phase === "returned" && services.length === 0)
-    await finishReturn(context, site, project, { ...before, containers });
-  else if (!isNewer)
+  const isDockerOutdated = before?.phase === "done" && !hasRunSince(before, docker.containers);
+  if (!isDeployed && !isRepeated && !isDockerOutdated)
     throw new CommandError(
       `the cluster has no services of ${project.name}. If its data is newer than Docker's, deploy it again first`,
     );
+  if (before?.phase === "returned" && !isDeployed)
+    await finishReturn(context, site, project, { ...before, containers });
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const situation = { context, options, site, project, docker, services, earlier, isRepeated, forgetData };
@@ -77,19 +77,22 @@ export async function returnToDocker(
     };
     await handBack(context, site, project, record, () => stopAndCheck(situation));
   }
-  for (const { name } of services.filter(({ history, image }) => history?.some((one) => one.image !== image)))
-    context.io.err(
-      `WARNING: ${name} has changed its image. Pull or build it first, so that Docker starts no older one`,
-    );
-  if (services.some(({ stopped }) => stopped === undefined))
-    for (const { name } of services.filter(({ stopped }) => stopped))
-      context.io.err(
-        `WARNING: ${name} was stopped, but docker compose up starts it unless you name the other services`,
-      );
+  warnBeforeComposeUp(context, services);
   context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
   );
   return 0;
+}
+
+/** Warns of the services that `docker compose up` would run differently from the cluster. */
+function warnBeforeComposeUp({ io }: Context, services: readonly ServiceEntity[]): void {
+  const updated = services.filter(({ history, image }) => history?.some((one) => one.image !== image));
+  for (const { name } of updated)
+    io.err(`WARNING: ${name} has changed its image. Pull or build it first, so that Docker starts no older one`);
+  const isAllStopped = services.every(({ stopped }) => stopped !== undefined);
+  if (isAllStopped) return;
+  for (const { name } of services.filter(({ stopped }) => stopped))
+    io.err(`WARNING: ${name} was stopped, but docker compose up starts it unless you name the other services`);
 }
 
 /** @throws CommandError with all problems */
@@ -147,11 +150,13 @@ function checkVolumes(
   const hasPlace = (path: string) => places.some((place) => isWithin(path, place));
   const shared = stored.filter(({ path }) => hasPlace(path));
   const isHere = (path: string) => shared.some((one) => one.path === path && one.machine === site.machine.name);
-  const own = [...services.flatMap((service) => service.volumes ?? []), ...shared.filter(({ path }) => !isHere(path))];
-  for (const { name, path, machine } of own)
+  const isUsedInPlace = (path: string) => site.address === undefined && mounted.includes(path);
+  const ofServices = services.flatMap((service) => service.volumes ?? []);
+  const onlyElsewhere = shared.filter(({ path }) => !isHere(path));
+  for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
-    else if (!hasPlace(path) && !(site.address === undefined && mounted.includes(path)))
+    else if (!hasPlace(path) && !isUsedInPlace(path))
       findings.refuse(
         `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
       );
@@ -166,12 +171,10 @@ function listTargets({ project, docker }: Situation, name: string): string[] {
   const [, service] = project.services.entries().find(([key]) => isOwn(key)) ?? [];
   const items = ["volumes", "secrets", "configs"].flatMap((key) => service?.peek(key)?.items ?? []);
   const mounts = docker.containers.filter((one) => isOwn(one.service)).flatMap((one) => one.mounts);
-  return [
-    ...items
-      .flatMap((item) => (item.peek("target") ?? item.peek("source"))?.text ?? [])
-      .map((path) => posix.join("/", path)),
-    ...mounts.map(({ target }) => target),
-  ];
+  const declared = items
+    .map((item) => (item.peek("target") ?? item.peek("source"))?.text)
+    .filter((path) => path !== undefined);
+  return [...declared.map((path) => posix.join("/", path)), ...mounts.map(({ target }) => target)];
 }
 
 /** Destroying a service deletes what its containers have changed outside of their volumes, even if it is stopped. */
@@ -182,9 +185,11 @@ async function checkLayers(situation: Situation, findings: Findings): Promise<vo
     if (job !== undefined || forgetData.includes(name)) continue;
     const files = await listLayerFiles(name, listTargets(situation, name));
     const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
+    // A stopped service that has no layer on this machine may have left one on another.
+    const mayHaveRunElsewhere = files === undefined && stopped !== undefined && hasOtherMachines;
     if (files !== undefined && files.length > 0)
       findings.refuse(explainLooseFiles(name, files, "fleetctl cp while the service runs"));
-    else if (isElsewhere || (files === undefined && stopped !== undefined && hasOtherMachines))
+    else if (isElsewhere || mayHaveRunElsewhere)
       findings.refuse(
         `${name} may have changed files outside of its volumes on another machine, where this command cannot look. If it keeps no data there, add --forget-data ${quoteShellWord(name)}`,
       );
