@@ -6,6 +6,7 @@ import { serviceName } from "@keelson/services/definition";
 import { type UnitOption, unnamedVolumePath } from "@keelson/unit";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import type { DockerContainer } from "./inventory.ts";
+import { groupByService } from "./matching.ts";
 import { listMounts, type Replica, type ReplicaMount } from "./replicas.ts";
 
 type Named = Pick<Project, "name" | "directory">;
@@ -54,9 +55,8 @@ export function listDeployedReplicas(
   volumes: readonly { readonly path: string }[],
 ): Replica[] {
   const stored = [...volumes, ...services.flatMap((service) => service.volumes ?? [])].map(({ path }) => path);
-  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
   const replicas: Replica[] = [];
-  for (const [service, own] of Map.groupBy(regular, (container) => nameOf(container.service)))
+  for (const [service, own] of groupByService(containers))
     for (const [i, container] of own.entries()) {
       const index = i + 1;
       const unit = units.find(({ name }) => name === `${serviceName(project.name, service)}@${index}.service`);
@@ -64,10 +64,8 @@ export function listDeployedReplicas(
       const known = declared.filter(({ kind }) => kind !== "temporary");
       const mounts = [...known, ...findMounts(project, container, index, stored)];
       const sent = container.mounts
-        .filter(
-          ({ target, isVolume, isWritable }) =>
-            !isVolume && !isWritable && !mounts.some((one) => one.target === target),
-        )
+        .filter(({ isVolume, isWritable }) => !isVolume && !isWritable)
+        .filter(({ target }) => !mounts.some((one) => one.target === target))
         .map(({ target }) => ({ target, kind: "sent" }) as const);
       replicas.push({ service, index, mounts: [...mounts, ...listInnerMounts(container, mounts), ...sent] });
     }

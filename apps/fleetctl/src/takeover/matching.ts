@@ -42,14 +42,19 @@ export interface Matching {
 export const nameMount = (container: DockerContainer, { name, target, isVolume }: DockerMount): string =>
   isVolume && /^[\da-f]{64}$/.test(name) ? `${container.name}:${target}` : name;
 
+/** Returns the containers of each service in the order of their numbers, without those of `docker compose run`. */
+export function groupByService(containers: readonly DockerContainer[]): Map<string, DockerContainer[]> {
+  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
+  return Map.groupBy(regular, (container) => nameOf(container.service));
+}
+
 /** @param containers those of the project */
 export function listSuccessions<R extends Replica>(
   replicas: readonly R[],
   containers: readonly DockerContainer[],
 ): Succession<R>[] {
-  const regular = containers.filter(({ isOneOff }) => !isOneOff).toSorted((a, b) => a.number - b.number);
   const successions: Succession<R>[] = [];
-  for (const [service, own] of Map.groupBy(regular, (container) => nameOf(container.service))) {
+  for (const [service, own] of groupByService(containers)) {
     const ours = replicas.filter((replica) => replica.service === service);
     for (const [i, container] of own.entries()) {
       const replica = ours[i] ?? ours[0];
@@ -112,21 +117,22 @@ export const isWritten = (path: string, containers: readonly DockerContainer[]):
 export const isOnlyRead = ({ ofDocker, ofKeelson }: Pair, containers: readonly DockerContainer[]): boolean =>
   !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)) && !isWritten(ofDocker, containers);
 
-/** Returns the running containers that can write to some of the data. A mount of the whole computer, as monitoring programs have, does not count. */
-export function listWriters(containers: readonly DockerContainer[], pairs: readonly Pair[]): DockerContainer[] {
-  const touches = ({ source, isWritable }: DockerMount) =>
-    isWritable &&
-    source !== undefined &&
-    source !== "/" &&
-    pairs.some(({ ofDocker }) => isWithin(source, ofDocker) || isWithin(ofDocker, source));
-  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(touches));
+/** Reports whether a mount has files in common with some paths. A monitoring program's mount of `/` is ignored. */
+function touches({ source }: DockerMount, paths: readonly string[]): boolean {
+  if (source === undefined || source === "/") return false;
+  return paths.some((path) => isWithin(source, path) || isWithin(path, source));
 }
 
-/** Returns the running containers that would go on reading Docker's side of some copies. See {@link listWriters}. */
+/** Returns the running containers that can write to Docker's side of some pairs. */
+export function listWriters(containers: readonly DockerContainer[], pairs: readonly Pair[]): DockerContainer[] {
+  const sources = pairs.map(({ ofDocker }) => ofDocker);
+  const canWrite = (mount: DockerMount) => mount.isWritable && touches(mount, sources);
+  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(canWrite));
+}
+
+/** Returns the running containers that would go on reading Docker's side of some copies. */
 export function listReaders(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
-  const touches = ({ source }: DockerMount) =>
-    source !== undefined && source !== "/" && sources.some((one) => isWithin(source, one) || isWithin(one, source));
-  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(touches));
+  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some((mount) => touches(mount, sources)));
 }
 
 /** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */
