@@ -121,7 +121,10 @@ function checkCopiedRules(from: Firewall, to: Firewall, findings: Findings): voi
     );
 }
 
-/** The same for the way back. A port that the cluster's proxy has served also leaves the rules for incoming connections behind. */
+/**
+ * Refuses the way back if the firewall would guard a port less under Docker. The rules for incoming connections apply
+ * to a port that the cluster's proxy serves, but not to one that Docker publishes.
+ */
 export async function checkReturningPorts(
   site: Site,
   containers: readonly DockerContainer[],

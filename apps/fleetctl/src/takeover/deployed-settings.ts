@@ -55,13 +55,10 @@ export async function checkDeployed(
   const consent = `${project.name}:settings`;
   if (forgetData.includes(consent)) return;
   const remedy = `Docker would start with these files, so get the ones that were deployed, with the same variables, or deploy these first. To use them anyway, add --forget-data ${consent}`;
+  const isStopped = (service: string) => services.some(({ name, stopped }) => name === service && stopped);
   try {
-    const changes = (await tryDeploy(context, options, project, services)).filter((change) =>
-      isDifferent(
-        change,
-        services.some(({ name, stopped }) => name === change.name && stopped),
-      ),
-    );
+    const planned = await tryDeploy(context, options, project, services);
+    const changes = planned.filter((change) => isDifferent(change, isStopped(change.name)));
     const list = changes.map(({ name, cause }) => `${name} (${cause})`).join(", ");
     if (list !== "") findings.refuse(`a deploy of the files here would change ${list}. ${remedy}`);
   } catch (error) {
@@ -75,7 +72,8 @@ function listInputs({ directory, root, services }: Project): string[] {
   const ofVariables = services.values().flatMap((service) => service.peek("env_file")?.items ?? []);
   const defined = ["secrets", "configs"].flatMap((key) => [...(root.peek(key)?.fields.values() ?? [])]);
   const nodes = [...ofVariables.map((item) => item.peek("path")), ...defined.map((item) => item.peek("file"))];
-  return [`${directory}/.env`, ...nodes.flatMap((node) => node?.filePath ?? [])].map((path) => posix.resolve(path));
+  const paths = nodes.map((node) => node?.filePath).filter((path) => path !== undefined);
+  return [`${directory}/.env`, ...paths].map((path) => posix.resolve(path));
 }
 
 /** Refuses if `docker compose up` would read other files than those here, now or after the copies have arrived. */

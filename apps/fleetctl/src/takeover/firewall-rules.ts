@@ -22,23 +22,27 @@ export const hasDockerChain = (iptables: string): boolean => iptables.split("\n"
 export const forwardsAll = (iptables: string): boolean =>
   !/^:FORWARD DROP|^-A FORWARD (?!.*-j ACCEPT$)/m.test(iptables);
 
+/** Reports whether a line of iptables-save is a rule of the kind that Docker or a CNI plugin writes. */
+function isGenerated(table: string, chain: string, line: string): boolean {
+  if (/^DOCKER(?!-USER$)/.test(chain) || chain.startsWith("CNI-")) return true;
+  if (table === "nat") return line.endsWith("-j MASQUERADE");
+  return table === "raw" && /^-A PREROUTING -d \S+ ! -i \S+ .*-j DROP$/.test(line);
+}
+
 /** Returns the administrator's rules in the output of iptables-save. */
 export function readIptablesRules(text: string): Rule[] {
   const rules: Rule[] = [];
   let table = "";
+  const hasJump = hasDockerChain(text);
   let isAfterJump = false;
   for (const line of text.split("\n")) {
     if (line.startsWith("*")) table = line.slice(1);
     const chain = /^-A (\S+)/.exec(line)?.[1];
     if (chain === undefined) continue;
     isAfterJump ||= line === JUMP;
-    const isOfDocker =
-      /^DOCKER(?!-USER$)/.test(chain) ||
-      // Neither Docker's packets nor ours get any further than that.
-      (table === "filter" && chain === "FORWARD" && (isAfterJump || !hasDockerChain(text))) ||
-      (table === "nat" && line.endsWith("-j MASQUERADE")) ||
-      (table === "raw" && /^-A PREROUTING -d \S+ ! -i \S+ .*-j DROP$/.test(line));
-    if (!isOfDocker && !chain.startsWith("CNI-")) rules.push({ chain, text: removeComment(line) });
+    // Neither Docker's packets nor ours reach the rules of FORWARD that come after the jump to DOCKER-USER.
+    const isUnreached = table === "filter" && chain === "FORWARD" && (isAfterJump || !hasJump);
+    if (!isUnreached && !isGenerated(table, chain, line)) rules.push({ chain, text: removeComment(line) });
   }
   return rules;
 }
@@ -83,9 +87,11 @@ function isOurs(word: string): boolean {
   return range.first <= own.first && own.last <= range.last;
 }
 
-/** Stands for one engine's containers. `names` is true for a word that means some of them, and `covers` for one that means all. */
+/** Recognizes the containers of Docker, or those of Keelson, in the words of a rule. */
 interface Side {
+  /** Reports whether an interface or an address range includes some of these containers. */
   readonly names: (word: string) => boolean;
+  /** Reports whether it includes all of them. */
   readonly covers: (word: string) => boolean;
 }
 
@@ -121,9 +127,12 @@ export const listKeelsonOnly = (rules: readonly Rule[], networks: readonly Docke
 /** Returns the rules of the chain DOCKER-USER, and those of the chains to which it leads. */
 export function listGuards(rules: readonly Rule[]): Rule[] {
   const chains = new Set(["DOCKER-USER"]);
+  // The loop also visits the chains that it adds.
   for (const name of chains)
-    for (const { text } of rules.filter(({ chain }) => chain === name))
-      chains.add(/ -[jg] (\S+)/.exec(text)?.[1] ?? name);
+    for (const { text } of rules.filter(({ chain }) => chain === name)) {
+      const target = / -[jg] (\S+)/.exec(text)?.[1];
+      if (target !== undefined) chains.add(target);
+    }
   return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
 }
 
@@ -131,8 +140,8 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
 export function admitsEverybody(rules: readonly Rule[], port: number): boolean {
   const follow = (chain: string): "accept" | "return" | "restrict" => {
     for (const { text } of rules.filter((rule) => rule.chain === chain)) {
-      const [, conditions = "", target = ""] = /^-A \S+(.*?)(?: -[jg] (\S+).*)?$/.exec(text) ?? [];
-      if (["", "LOG"].includes(target) || isForOthers(conditions, port)) continue;
+      const [, conditions = "", target] = /^-A \S+(.*?)(?: -[jg] (\S+).*)?$/.exec(text) ?? [];
+      if (target === undefined || target === "LOG" || isForOthers(conditions, port)) continue;
       const isForAll =
         conditions.replaceAll(/ -p tcp| -m (?:tcp|multiport|conntrack)| --\w*d(?:st)?ports? \S+/g, "") === "";
       if (target === "ACCEPT" && isForAll) return "accept";

@@ -30,25 +30,28 @@ async function checkHostName(computer: Computer, writer: Writer, forgetData: rea
     );
 }
 
+/** Refuses a takeover if a container has named its data after the host name that Docker gave it. */
 export async function checkDockerHostNames(comparison: Comparison, findings: Findings): Promise<void> {
   const { site, project, docker, replicas, forgetData } = comparison;
   for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
     const { name, hostName, service, mounts } = container;
     if (!GENERATED.test(hostName) || project.services.get(service)?.peek("hostname")?.text === hostName) continue;
     const isData = (target: string) => replica.mounts.some((one) => one.target === target && one.kind === "data");
-    const paths = mounts.flatMap(({ source, target, isWritable }) => (isWritable && isData(target) && source) || []);
+    const paths: string[] = [];
+    for (const { source, target, isWritable } of mounts) if (source && isWritable && isData(target)) paths.push(source);
     await checkHostName(site.docker, { name, hostName, paths }, forgetData, findings);
   }
 }
 
-/** The same for the way back. */
+/** Refuses the way back if a service has named its data after the host name that Keelson gave it. */
 export async function checkOwnHostNames(comparison: Comparison, findings: Findings): Promise<void> {
   const { project, docker, replicas, forgetData } = comparison;
   for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
     if (!GENERATED.test(container.hostName) || project.services.get(container.service)?.peek("hostname")) continue;
     const name = `${project.name}-${replica.service}`;
     const hostName = `${name}-${replica.index}`.replaceAll("_", "-");
-    const paths = replica.mounts.flatMap((mount) => (mount.kind === "data" ? mount.path : []));
+    const paths: string[] = [];
+    for (const mount of replica.mounts) if (mount.kind === "data") paths.push(mount.path);
     await checkHostName(THIS_MACHINE, { name, hostName, paths }, forgetData, findings);
   }
 }

@@ -20,8 +20,10 @@ export const isLoopback = (address: string): boolean => address.startsWith("127.
 
 function isInNetworks(address: string, networks: readonly DockerNetwork[]): boolean {
   const list = new BlockList();
-  for (const [first = "", length] of networks.flatMap(({ subnets }) => subnets).map((subnet) => subnet.split("/")))
+  for (const subnet of networks.flatMap(({ subnets }) => subnets)) {
+    const [first = subnet, length] = subnet.split("/");
     list.addSubnet(first, Number(length));
+  }
   return list.check(address);
 }
 
@@ -72,7 +74,8 @@ function explainMissing({ name }: DockerContainer, one: DockerPort, replica: New
 /** Like Docker's own proxy, ours passes IPv6 clients of a TCP port on to the container's IPv4 address. */
 function compareIpv6(container: DockerContainer, replica: NewReplica, { hasIpv6 }: Surroundings, findings: Findings) {
   const { name, ports, attachments } = container;
-  const isDirect = attachments.some((network) => network.hasIpv6);
+  // In a network with IPv6, Docker uses no proxy, so the container sees the addresses of its IPv6 clients.
+  const hasDirectClients = hasIpv6 && attachments.some((network) => network.hasIpv6);
   const refuse = (what: string, { port, target, protocol }: DockerPort) =>
     findings.refuse(`${what}. Limit that port to IPv4 with 0.0.0.0:${port}:${target}/${protocol}, ${UPDATE}`);
   for (const one of ports.filter(({ port }) => port !== undefined)) {
@@ -80,7 +83,7 @@ function compareIpv6(container: DockerContainer, replica: NewReplica, { hasIpv6 
     const isSame = ({ address, port, protocol }: DockerPort) =>
       address === "::" && port === one.port && protocol === one.protocol;
     // Even without an IPv6 address, the server's own programs may call localhost at ::1.
-    const isKept = one.address === "::" && isOpen && !(isDirect && hasIpv6);
+    const isKept = one.address === "::" && isOpen && !hasDirectClients;
     if (one.address.includes(":") && !isKept)
       refuse(`Keelson cannot serve the IPv6 clients of ${name} on port ${one.port} as Docker does`, one);
     else if (hasIpv6 && isOpen && !ports.some(isSame))

@@ -38,17 +38,21 @@ export async function checkReadFiles(comparison: Comparison, pairs: readonly Pai
   const carried = pairs.filter((pair) => !isOnlyRead(pair, docker.containers));
   for (const { container, replica } of listSuccessions(replicas, docker.containers))
     for (const { source, target, isVolume, isWritable } of container.mounts) {
-      if (source === undefined || isVolume || OF_MACHINE.test(source) || OF_SERVER.test(source)) continue;
-      const { kind, path } = replica.mounts.find((one) => one.target === target) ?? {};
-      const isCarried = kind !== "sent" && carried.some(({ ofDocker }) => isWithin(source, ofDocker));
-      if (isCarried || kind === undefined || kind === "temporary" || (isWritable && kind !== "sent")) continue;
+      if (source === undefined || isVolume) continue;
+      if (OF_MACHINE.test(source) || OF_SERVER.test(source)) continue;
+      const counterpart = replica.mounts.find((one) => one.target === target);
+      if (counterpart === undefined || counterpart.kind === "temporary") continue;
+      const { kind, path } = counterpart;
+      const isData = isWritable || carried.some(({ ofDocker }) => isWithin(source, ofDocker));
+      if (isData && kind !== "sent") continue;
       await checkSame(comparison, source, path ?? locateHere(project, container, source), findings, kind === "machine");
     }
 }
 
 /** A copy of a directory contains only the links in it, and so lacks the data of an inner mount that is a link. */
 export async function checkLinks({ site, docker }: Comparison, { ofDocker, ofKeelson }: Pair, findings: Findings) {
-  const sources = docker.containers.flatMap(({ mounts }) => mounts.flatMap(({ source }) => source ?? []));
+  const mounts = docker.containers.flatMap((container) => container.mounts);
+  const sources = mounts.map(({ source }) => source).filter((source) => source !== undefined);
   const sides = [
     [site.docker, ofDocker],
     [THIS_MACHINE, ofKeelson],

@@ -48,24 +48,34 @@ type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
 
 /** Returns the names of the settings in which a container differs from what its image and its service give. */
 export function listChanges(service: Service, present: Process, image: Process): string[] {
+  const changed = listChangedVariables(service, present, image).map((name) => `the variable ${name}`);
+  if (hasOtherCommand(service, present, image)) changed.push("its command");
+  // An empty user is the default one.
+  const user = service.peek("user")?.text || image.User || "";
+  if (user !== (present.User ?? "")) changed.push("its user");
+  return changed;
+}
+
+function listChangedVariables(service: Service, present: Process, image: Process): string[] {
   const wanted = readVariables(image);
   const given = service.peek("environment")?.fields ?? new Map<string, Service>();
   for (const [name, node] of given)
     if (node.value === null) wanted.delete(name);
     else wanted.set(name, node.text);
   const found = readVariables(present);
-  const changed = [...new Set([...wanted.keys(), ...found.keys()])]
-    .filter((name) => wanted.get(name) !== found.get(name) && (given.has(name) || !OF_CLIENT.test(name)))
-    .map((name) => `the variable ${name}`);
+  const names = new Set([...wanted.keys(), ...found.keys()]);
+  const isAddedByClient = (name: string) => OF_CLIENT.test(name) && !given.has(name);
+  return [...names].filter((name) => wanted.get(name) !== found.get(name) && !isAddedByClient(name));
+}
 
+function hasOtherCommand(service: Service, present: Process, image: Process): boolean {
   const readWords = (key: string) => service.peek(key)?.items.map(({ text }) => text);
   const entrypoint = readWords("entrypoint");
   const command = readWords("command");
-  const usual = entrypoint?.some((word) => word !== "") ? [] : image.Cmd;
+  // A service that has its own entrypoint does not inherit the command of its image.
+  const inherited = entrypoint?.some((word) => word !== "") ? [] : image.Cmd;
   const join = (...lists: (readonly string[] | null | undefined)[]) =>
     JSON.stringify(lists.flat().filter((word) => Boolean(word)));
-  if (join(entrypoint ?? image.Entrypoint, command?.length ? command : usual) !== join(present.Entrypoint, present.Cmd))
-    changed.push("its command");
-  if ((service.peek("user")?.text || image.User || "") !== (present.User ?? "")) changed.push("its user");
-  return changed;
+  const wanted = join(entrypoint ?? image.Entrypoint, command?.length ? command : inherited);
+  return wanted !== join(present.Entrypoint, present.Cmd);
 }
