@@ -84,13 +84,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const project = args.some(isProjectPath)
     ? openProject(context, { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) })
     : undefined;
-  if (
-    project === undefined &&
-    [flags.isPruning, flags.isPrinting, flags.isRenewing, flags.only, ...Object.values(flags.compose)].some(Boolean)
-  )
-    throw new CommandError(
-      "-p, --profile, --env-file, --service, --prune, --print, --renew-anon-volumes and --without-docker-tools need a Compose file",
-    );
+  if (project === undefined) refuseComposeFlags(flags);
   const count = paths.length + (project?.services.size ?? 0);
   if (count === 0 || count > DEPLOY_SERVICES_MAX)
     throw new CommandError(`a deploy has 1 to ${DEPLOY_SERVICES_MAX} services`);
@@ -122,15 +116,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
     pusher,
     findRunning: takeover?.findRunning(pusher),
   });
-  const orphans =
-    project === undefined
-      ? []
-      : before.filter(
-          (one) =>
-            one.project === project.name &&
-            one.isOneOff !== true &&
-            ![...namesOf(project), ...definitions.map(({ name }) => name)].includes(one.name),
-        );
+  const orphans = project === undefined ? [] : listOrphans(project, definitions, before);
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
   const options = {
@@ -158,6 +144,25 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const exitCode = await start(await checkDirectories(context, definitions, before));
   if (exitCode === 0 && !isDryRun) await removeSuperseded(context, superseded);
   return exitCode;
+}
+
+/** Refuses the flags that make no sense without a Compose file. @throws CommandError */
+function refuseComposeFlags({ isPruning, isPrinting, isRenewing, only, compose }: DeployFlags): void {
+  if ([isPruning, isPrinting, isRenewing, only, ...Object.values(compose)].some(Boolean))
+    throw new CommandError(
+      "-p, --profile, --env-file, --service, --prune, --print, --renew-anon-volumes and --without-docker-tools need a Compose file",
+    );
+}
+
+/** Returns the deployed services of a project that its files no longer define. */
+function listOrphans(
+  project: Project,
+  definitions: readonly Definition[],
+  deployed: readonly ServiceEntity[],
+): ServiceEntity[] {
+  const own = deployed.filter((one) => one.project === project.name && one.isOneOff !== true);
+  const defined = [...namesOf(project), ...definitions.map(({ name }) => name)];
+  return own.filter(({ name }) => !defined.includes(name));
 }
 
 /** @throws CommandError */
