@@ -9,7 +9,7 @@ import { type ChangedDisk, probeDisks, readRegions } from "./contents.ts";
 import { checkDistinct, chooseDisk, chooseDisks, type Disk, describeDisk } from "./core/choice.ts";
 import { contentOf, describeOtherLosses, type Region } from "./core/contents.ts";
 import { InstallError } from "./core/errors.ts";
-import { isSameDisk, listPools } from "./core/evidence.ts";
+import { isAmong, listPools } from "./core/evidence.ts";
 import { describeLayout, type Layout, type LayoutInput, planLayout, planMirrorLayouts } from "./core/layout.ts";
 import { checkKeptPartitions, checkOtherDisks } from "./core/other-disks.ts";
 import { checkMarksAreReadable, checkNotInstalled } from "./core/repetition.ts";
@@ -74,7 +74,10 @@ export async function planInstall(request: InstallRequest): Promise<InstallPlan>
   const isLive = await pathExists(LIVE_DIRECTORY);
   const medium = await readMedium(request.volumeId !== undefined);
   const machine = { isLive, medium, targets, erased, unchanged: dataDisks };
-  const fateOf = (disk: Disk) => (isAmong(chosen, disk) ? "system" : isAmong(toErase, disk) ? "erased" : "unchanged");
+  const fateOf = (disk: Disk) => {
+    if (isAmong(chosen, disk)) return "system";
+    return isAmong(toErase, disk) ? "erased" : "unchanged";
+  };
   const warnings = [
     ...(await checkUnchanged(request, unchanged, changed, left)),
     ...(request.config === undefined ? [] : await checkDevices(request.config, machine)),
@@ -97,9 +100,6 @@ function chooseOthers(disks: readonly Disk[], choices: readonly string[], isAllo
   const paths = choices.map((choice) => chooseDisk(allowed, choice).path);
   return disks.filter(({ path }) => paths.includes(path));
 }
-
-const isAmong = (disks: readonly Disk[], disk: Disk): boolean =>
-  disks.some((each) => each === disk || isSameDisk(each, disk));
 
 /** Checks the disks that a plan does not write to, and returns warnings. @throws {InstallError} */
 async function checkUnchanged(

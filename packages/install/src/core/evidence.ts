@@ -50,6 +50,10 @@ export function isSameDisk(a: Identified, b: Identified): boolean {
   return a.bytes === b.bytes && known.length > 0 && known.every(([first, second]) => first === second);
 }
 
+/** Reports whether a disk is one of these, or another path to one. */
+export const isAmong = (disks: readonly Identified[], disk: Identified): boolean =>
+  disks.some((each) => each === disk || isSameDisk(each, disk));
+
 /** Returns the IDs of the arrays and pools that these contents are members of. */
 export function listPools(contents: readonly Content[]): string[] {
   return contents.map(identifyPool).filter((id) => id !== "");

@@ -1,8 +1,9 @@
 import { quoteShellWord } from "@keelson/types";
 import { checkDistinct, describeDisk, parseChoice } from "../../core/choice.ts";
 import { InstallError } from "../../core/errors.ts";
+import { isAmong } from "../../core/evidence.ts";
 import { proposeDisks } from "./proposal.ts";
-import { disksOf, formatDiskList, type Hardware, isAmong, type ServerDisk, sharePool } from "./server-disks.ts";
+import { disksOf, formatDiskList, type Hardware, type ServerDisk, sharePool } from "./server-disks.ts";
 
 export interface DiskRequest {
   /** Paths of the running system, or conditions. Without any, the disks are proposed. */

@@ -1,8 +1,8 @@
 // Which disks get the system if the operator names none. Only empty disks qualify, and those that are known to contain
 // nothing but the system that is being replaced.
-import { BIOS_BOOT_TYPE, isEsp } from "../../core/evidence.ts";
+import { BIOS_BOOT_TYPE, isAmong, isEsp } from "../../core/evidence.ts";
 import type { Block } from "./blocks.ts";
-import { contentOf, isAmong, type ServerDisk, sharePool } from "./server-disks.ts";
+import { contentOf, type ServerDisk, sharePool } from "./server-disks.ts";
 
 /** Smaller disks, such as a cloud's configuration drive, are never proposed. */
 const DISK_BYTES_MIN = 3e9;
@@ -61,9 +61,10 @@ function findDoubt(old: readonly ServerDisk[], others: readonly ServerDisk[]): s
   if (candidates.length > 0) return `the old system is not running, and could also be on ${pathsOf(candidates)}`;
 
   // If the system runs, a file system that it has not mounted is not a part of it.
-  const placeOf = ({ mountpoint, lastMount }: Block) => mountpoint ?? (isRunning ? undefined : lastMount) ?? "";
+  const placeOf = ({ mountpoint, lastMount }: Block) => (isRunning ? mountpoint : (mountpoint ?? lastMount));
+  const isOfSystem = (volume: Block) => SYSTEM_MOUNTS.some((path) => path === placeOf(volume));
   const volumes = withoutSecondPaths(old).flatMap((disk) => disk.volumes);
-  const data = volumes.find((volume) => !SYSTEM_MOUNTS.includes(placeOf(volume)) && !holdsNoData(volume));
+  const data = volumes.find((volume) => !isOfSystem(volume) && !holdsNoData(volume));
   if (data !== undefined) return `${data.name} may contain data that is not a part of the old system`;
   const roots = new Set(volumes.filter((volume) => placeOf(volume) === "/").map(({ kname }) => kname));
   return roots.size === 1 ? undefined : `it is not clear which system is on ${pathsOf(old)}`;
@@ -92,7 +93,7 @@ function holdsNoData(volume: Block): boolean {
 }
 
 const couldBeRoot = (volume: Block): boolean =>
-  !holdsNoData(volume) && !["vfat", "iso9660"].includes(volume.fstype ?? "");
+  !holdsNoData(volume) && volume.fstype !== "vfat" && volume.fstype !== "iso9660";
 
 /** The kernel may show the partitions of a disk under only one of its paths. */
 const hasNoVolume = (disk: ServerDisk, disks: readonly ServerDisk[]): boolean =>

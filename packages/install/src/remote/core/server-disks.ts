@@ -54,12 +54,11 @@ function diskOf(block: Block, links: readonly string[]): ServerDisk {
     contents: [],
   };
   const marks = [disk.serial && `serial ${disk.serial}`, ...links, block.ptuuid ? `table ${block.ptuuid}` : ""];
-  const sectors = `has sectors of ${block["log-sec"]} bytes, not ${SECTOR_BYTES}`;
   const partitions = all.filter(({ type }) => type === "part");
   const hasLoader = block.hasBootCode === true || partitions.map(contentOf).some(isForLoader);
   return {
     ...disk,
-    obstacle: block.ro ? "is read-only" : block["log-sec"] === SECTOR_BYTES ? undefined : sectors,
+    obstacle: describeObstacle(block),
     identity: { description: describeDisk(disk), bytes: disk.bytes, marks: marks.filter(Boolean) },
     volumes: isEmpty(block) ? [] : all.filter(isVolume),
     pools: all.flatMap(poolsOf),
@@ -69,6 +68,12 @@ function diskOf(block: Block, links: readonly string[]): ServerDisk {
   };
 }
 
+/** Returns why the system cannot be installed on a disk, or undefined if it can. */
+function describeObstacle({ ro, "log-sec": sectorBytes }: Block): string | undefined {
+  if (ro) return "is read-only";
+  return sectorBytes === SECTOR_BYTES ? undefined : `has sectors of ${sectorBytes} bytes, not ${SECTOR_BYTES}`;
+}
+
 export const contentOf = ({ fstype, uuid, parttype, pool }: Block): Content => ({
   type: fstype ?? "",
   uuid: uuid ?? "",
@@ -76,14 +81,15 @@ export const contentOf = ({ fstype, uuid, parttype, pool }: Block): Content => (
   pool,
 });
 
-/** The device of multipathd shows the same bytes as its paths, so it is no content. */
-const isEmpty = (disk: Block): boolean =>
-  disk.hasBytes !== true &&
-  disk.hasEntries !== true &&
-  withChildren(disk).every(
-    ({ type, fstype, mountpoint }) =>
-      ["disk", "mpath"].includes(type) && (!fstype || fstype === "mpath_member") && !mountpoint,
-  );
+function isEmpty(disk: Block): boolean {
+  if (disk.hasBytes === true || disk.hasEntries === true) return false;
+  return withChildren(disk).every(({ type, fstype, mountpoint }) => {
+    // The device of multipathd shows the same bytes as its paths, so it is not content.
+    const isWholeDisk = type === "disk" || type === "mpath";
+    const hasSignature = Boolean(fstype) && fstype !== "mpath_member";
+    return isWholeDisk && !hasSignature && !mountpoint;
+  });
+}
 
 const isVolume = ({ children = [], hasInactiveVolumes }: Block): boolean =>
   children.length === 0 || hasInactiveVolumes === true;
@@ -98,10 +104,6 @@ function poolsOf(block: Block): string[] {
 
 /** Reports whether two disks have parts of one array, pool or volume group. */
 export const sharePool = (a: ServerDisk, b: ServerDisk): boolean => a.pools.some((id) => b.pools.includes(id));
-
-/** Reports whether a disk is one of these, or another path to one. */
-export const isAmong = (disks: readonly ServerDisk[], disk: ServerDisk): boolean =>
-  disks.some((each) => each === disk || isSameDisk(each, disk));
 
 /** Returns an indented line for each disk, with what is on it. Each line begins with a line break. */
 export function formatDiskList(disks: readonly ServerDisk[]): string {
