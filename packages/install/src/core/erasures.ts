@@ -19,10 +19,11 @@ export function listErasures({ disks, raid, luks, filesystems }: Config["storage
     ...luks.filter(({ wipeVolume }) => wipeVolume),
     ...filesystems.filter(({ wipeFilesystem }) => wipeFilesystem),
   ];
+  const wipedDevices = wiped.map(({ device }) => device).filter((device) => device !== undefined);
   const changed = disks.filter(({ partitions }) => partitions.some((each) => each.wipePartitionEntry || each.resize));
   const erasure = (kind: Erasure["kind"], name: string, group = name) => ({ kind, name, group });
   return [
-    ...wiped.flatMap(({ device }) => (device === undefined ? [] : erasure("wipe", device))),
+    ...wipedDevices.map((device) => erasure("wipe", device)),
     ...changed.map(({ device }) => erasure("partitions", device)),
     ...raid.flatMap(({ name, devices }) => devices.map((device) => erasure("array", device, name))),
   ];

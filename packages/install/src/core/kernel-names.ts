@@ -54,8 +54,9 @@ export function presentPathOf(path: string, medium: Medium | undefined): string 
   const name = parseKernelName(path);
   const freed = medium?.stays === false ? parseKernelName(medium.path) : undefined;
   if (name === undefined || name.series !== freed?.series || !LETTERED_NAME.test(path)) return path;
-  const comesFirst = (name.disk.length - freed.disk.length || name.disk.localeCompare(freed.disk, "en")) < 0;
-  if (comesFirst) return path;
+  // The kernel's order has sdz before sdaa.
+  const order = name.disk.length - freed.disk.length || name.disk.localeCompare(freed.disk, "en");
+  if (order < 0) return path;
   const prefix = `/dev/${name.series}`;
   return pathOn(prefix + nextLetters(name.disk.slice(prefix.length)), name.number);
 }
@@ -111,7 +112,8 @@ export function checkErasures(erasures: readonly Erasure[], competitors: Competi
     // The first boot refuses the system disk, except for the partitions that are kept on it.
     const kept = inSeries(name.series, targets).flatMap(({ layout }) => layout?.kept ?? []);
     const fitsKept = disks.length > 0 && kept.some(({ newNumber }) => newNumber === name.number);
-    if (fitsKept || (disks.some(hasData) && !disks.every(isMeant)))
+    const mayHitOtherDisk = disks.some(hasData) && !disks.every(isMeant);
+    if (fitsKept || mayHitOtherDisk)
       throw new InstallError(
         `the configuration can erase ${erasure.name}, but disks can exchange such names at any boot, so the wrong one could lose its data. ${adviseLinks(disks, competitors)}`,
       );

@@ -40,7 +40,9 @@ export function checkSurvives(device: string, { disk, region, isMember }: Match<
 function adviseKeeping({ regions, layout, isErased }: Written, number: number, name: string): string {
   if (isErased === true) {
     const path = regions[0]?.path;
-    const own = regions.flatMap((each) => (OWN_PARTITIONS.includes(each.name) ? (each.number ?? []) : []));
+    const own = regions
+      .filter((each) => OWN_PARTITIONS.includes(each.name) && each.number !== undefined)
+      .map((each) => each.number);
     const leave = `use --leave ${path} instead of --erase`;
     return regions.some((each) => each.name === PARTITION_NAMES.bootlog)
       ? `delete the old Keelson OS with sfdisk --delete ${path} ${own.join(" ")} and ${leave}`

@@ -9,11 +9,16 @@ const SLAAC_PREFIX_BITS = 64;
 
 /** Describes the addresses of an interface that the translation drops. */
 export function listAddressLosses({ ifname, addr_info: addresses }: Link): string[] {
-  return addresses.flatMap(({ family, local, prefixlen, scope, dynamic, temporary }) => {
-    if (scope === "link")
-      return family === "inet" || CHOSEN_LINK_LOCAL.test(local) ? `the link-local address ${local} of ${ifname}` : [];
+  const losses: string[] = [];
+  for (const { family, local, prefixlen, scope, dynamic, temporary } of addresses) {
+    if (scope === "link") {
+      const isChosen = family === "inet" || CHOSEN_LINK_LOCAL.test(local);
+      if (isChosen) losses.push(`the link-local address ${local} of ${ifname}`);
+      continue;
+    }
     const isAnnounced = family === "inet6" && dynamic === true && prefixlen === SLAAC_PREFIX_BITS;
-    if (!isAnnounced || temporary === true || FROM_MAC.test(local)) return [];
-    return `the automatic address ${local} of ${ifname}. The machine derives another one from its MAC address`;
-  });
+    if (isAnnounced && temporary !== true && !FROM_MAC.test(local))
+      losses.push(`the automatic address ${local} of ${ifname}. The machine derives another one from its MAC address`);
+  }
+  return losses;
 }

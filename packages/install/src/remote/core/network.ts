@@ -37,6 +37,7 @@ const NO_AUTOMATIC_ADDRESS = `# The old system took its gateway from router adve
 UseAutonomousPrefix=no
 `;
 const FAMILIES = [4, 6] as const;
+const DEFAULT_DESTINATION = { 4: "0.0.0.0/0", 6: "::/0" } as const;
 
 type Running = Pick<Survey, "links" | "routes" | "hasRoutingRules" | "resolvers">;
 
@@ -65,21 +66,8 @@ export function translateNetwork(running: Running): KeptNetwork {
   const kept = [...new Set(addressed.flatMap((link) => stackOf(link, links)))];
   const names = kept.map(({ ifname }) => ifname);
   const own = kept.flatMap(addressesOf).map(({ local }) => local);
-  const uplink = paths.find(({ dst, dev = "" }) => dst === "default" && names.includes(dev))?.dev ?? names[0];
-  const leftOut = [
-    ...addressed
-      .filter((link) => !kept.includes(link) && !isOfContainers(link))
-      .map(({ ifname }) => `the interface ${ifname}`),
-    ...paths
-      .filter((path) => names.includes(path.dev ?? "") && !isFixed(path) && !isAutomatic(path))
-      .map(({ protocol }) => `the routes of ${protocol}`),
-    ...kept
-      .filter((link) => Number(link.linkinfo?.info_data?.["arp_interval"]) > 0)
-      .map(({ ifname }) => `the ARP monitoring of ${ifname}`),
-    ...FAMILIES.flatMap((family) => running.routes[family].flatMap((route) => listLosses(route, family, names))),
-    ...links.filter((link) => kept.includes(link) || kindOf(link) === "card").flatMap(listAddressLosses),
-    ...(running.hasRoutingRules ? ["the rules and tables of policy routing"] : []),
-  ];
+  const uplink = paths.find((path) => path.dst === "default" && usesOneOf(path, names))?.dev ?? names[0];
+  const leftOut = listLeftOut(running, kept, paths);
   const pathsVia = (link: Link) => paths.filter(({ dev }) => dev === link.ifname);
   const sources = kept.flatMap((link) => fixedAddressesOf(link, pathsVia(link))).map(({ local }) => local);
   const nameservers = nameServersOf(running.resolvers, own);
@@ -117,6 +105,27 @@ export function translateNetwork(running: Running): KeptNetwork {
     leftOut: [...new Set(leftOut)],
   };
 }
+
+/** Describes the interfaces, routes and addresses that the translation drops. */
+function listLeftOut(running: Running, kept: readonly Link[], paths: readonly Path[]): string[] {
+  const { links } = running;
+  const names = kept.map(({ ifname }) => ifname);
+  const dropped = links.filter((link) => addressesOf(link).length > 0 && !kept.includes(link));
+  const ofDaemons = paths.filter((path) => usesOneOf(path, names) && !isFixed(path) && !isAutomatic(path));
+  const monitored = kept.filter((link) => Number(link.linkinfo?.info_data?.["arp_interval"]) > 0);
+  return [
+    ...dropped.filter((link) => !isOfContainers(link)).map(({ ifname }) => `the interface ${ifname}`),
+    ...ofDaemons.map(({ protocol }) => `the routes of ${protocol}`),
+    ...monitored.map(({ ifname }) => `the ARP monitoring of ${ifname}`),
+    ...FAMILIES.flatMap((family) => running.routes[family].flatMap((route) => listLosses(route, family, names))),
+    ...links.filter((link) => kept.includes(link) || kindOf(link) === "card").flatMap(listAddressLosses),
+    ...(running.hasRoutingRules ? ["the rules and tables of policy routing"] : []),
+  ];
+}
+
+/** Reports whether a route or a next hop goes through one of some interfaces. */
+const usesOneOf = ({ dev }: Pick<Route, "dev">, names: readonly string[]): boolean =>
+  dev !== undefined && names.includes(dev);
 
 /** The image uses DHCP on all other cards. They keep their gateways, so that a server with a replaced card can be reached. */
 const formatSpareCards = (
@@ -157,7 +166,10 @@ function takesOnlyRoutes(link: Link, paths: readonly Path[]): boolean {
 export const permanentMacOf = (link: Link): string | undefined =>
   link.permaddr ?? link.linkinfo?.info_slave_data?.perm_hwaddr ?? link.address;
 
-/** IPv6 joins the next hops of one metric to one route again. IPv4 uses only one of them, so they need an order, too. */
+/**
+ * Splits routes into one path for each next hop, with metrics that keep their order. IPv6 joins the next hops of one
+ * metric into one route again. IPv4 uses only one of them, so each next hop needs its own metric.
+ */
 function pathsOf(all: readonly Route[], family: 4 | 6): Path[] {
   // A route for some sources becomes one for all, so it must not compete with the route that the others have.
   const hasGeneralRoute = ({ dst }: Route) => all.some((other) => other.dst === dst && other.from === undefined);
@@ -171,7 +183,7 @@ function listLosses(route: Route, family: 4 | 6, names: readonly string[]): stri
   const { dst, type, metrics = [], nexthops = [] } = route;
   if (!isFixed(route)) return [];
   if (type !== undefined) return [`the ${type} route to ${dst}`];
-  if (![route, ...nexthops].some(({ dev = "" }) => names.includes(dev))) return [];
+  if (![route, ...nexthops].some((hop) => usesOneOf(hop, names))) return [];
   const settings = metrics.flatMap(Object.keys).map((key) => `the setting ${key} of the route to ${dst}`);
   if (route.from !== undefined) settings.push(`the separate routing of the sources in ${route.from}`);
   const weights = new Set(nexthops.map(({ weight }) => weight));
@@ -291,7 +303,7 @@ function addressingOf(
     routes: [
       ...fixed.flatMap(({ address: peer, prefixlen }) => (peer === undefined ? [] : { to: `${peer}/${prefixlen}` })),
       ...routes.map((path) => ({
-        to: path.dst !== "default" ? path.dst : path.family === 4 ? "0.0.0.0/0" : "::/0",
+        to: path.dst === "default" ? DEFAULT_DESTINATION[path.family] : path.dst,
         via: path.gateway,
         from: sourceOf(path),
         metric: path.metric,
