@@ -17,44 +17,48 @@ function listPairs(published: string, target: string): string[] {
   return Array.from({ length: Math.min(last, 65_535) - first + 1 }, (_, i) => `${start + i}:${first + i}`);
 }
 
+/** Reads one entry of `ports`. Returns undefined if the entry is refused. */
+function readPort(node: Node, keepsPorts: boolean) {
+  const [target = "", published = "", address = "", protocol = "tcp", mode, application] = [
+    "target",
+    "published",
+    "host_ip",
+    "protocol",
+    "mode",
+    "app_protocol",
+    "name",
+  ].map((key) => node.get(key)?.text);
+  if (!/^\d+(?:-\d+)?$/.test(target))
+    return node.refuse(`has ${target}, which is not [[IP:]PUBLISHED:]TARGET[/udp]: is a variable empty?`);
+  const host = ["", "0.0.0.0"].includes(address) ? "" : `${address.replace(/.*:.*/, "[$&]")}:`;
+  // Compose gives each replica one port of a range. Here all share the first.
+  const first = target.includes("-") ? published : published.replace(/-.*/, "");
+  if (first !== published) node.warn(`has a range for one target: only ${first} is used, for all replicas`);
+  // Docker also opens a port without an address to IPv6 clients. With `mode: host`, the user has asked for their real
+  // addresses, so only a takeover does the same there.
+  const isPlain = mode !== "host" && !target.includes("-");
+  const hasIpv6 = ["", "::"].includes(address) && protocol === "tcp" && (isPlain || keepsPorts);
+  return {
+    node,
+    target,
+    published: first,
+    host,
+    ipv6Pairs: hasIpv6 ? listPairs(first, target) : [],
+    protocol,
+    mode,
+    isHttp: application === "http",
+    isLocal: protocol !== "tcp" || host !== "" || mode === "host" || target.includes("-"),
+  };
+}
+
 /**
  * Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs
  * its clients' addresses. With `keepsPorts`, as after a takeover from Docker, the proxy gets only those that ask for it.
  */
 export function translatePorts(out: Output, isPinned: boolean, keepsPorts = false): void {
   const isJob = out.last("Type") === "oneshot";
-  const ports = (out.service.get("ports")?.items ?? []).flatMap((node) => {
-    const [target = "", published = "", address = "", protocol = "tcp", mode, application] = [
-      "target",
-      "published",
-      "host_ip",
-      "protocol",
-      "mode",
-      "app_protocol",
-      "name",
-    ].map((key) => node.get(key)?.text);
-    if (!/^\d+(?:-\d+)?$/.test(target))
-      return node.refuse(`has ${target}, which is not [[IP:]PUBLISHED:]TARGET[/udp]: is a variable empty?`) ?? [];
-    const host = ["", "0.0.0.0"].includes(address) ? "" : `${address.replace(/.*:.*/, "[$&]")}:`;
-    // Compose gives each replica one port of a range. Here all share the first.
-    const first = target.includes("-") ? published : published.replace(/-.*/, "");
-    if (first !== published) node.warn(`has a range for one target: only ${first} is used, for all replicas`);
-    // Docker also opens a port without an address to IPv6 clients. With `mode: host`, the user has asked for their real
-    // addresses, so only a takeover does the same there.
-    const isPlain = mode !== "host" && !target.includes("-");
-    const hasIpv6 = ["", "::"].includes(address) && protocol === "tcp" && (isPlain || keepsPorts);
-    return {
-      node,
-      target,
-      published: first,
-      host,
-      ipv6Pairs: hasIpv6 ? listPairs(first, target) : [],
-      protocol,
-      mode,
-      isHttp: application === "http",
-      isLocal: protocol !== "tcp" || host !== "" || mode === "host" || target.includes("-"),
-    };
-  });
+  const nodes = out.service.get("ports")?.items ?? [];
+  const ports = nodes.map((node) => readPort(node, keepsPorts)).filter((port) => port !== undefined);
   const exposed = out.service.get("expose")?.items ?? [];
   if (out.last("Network") !== undefined) return ports[0]?.node.warn("has no effect with this network_mode");
   const isSingle = Number(out.last("Replicas") ?? 1) <= 1;
@@ -66,14 +70,15 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
   const isClosed = isConfined(out);
   const listeners = Math.max(ports.length, ports.flatMap(({ ipv6Pairs }) => ipv6Pairs).length);
   for (const { node, target, published, host, ipv6Pairs, protocol, mode, isLocal } of ports) {
+    const staysAsInDocker = keepsPorts && mode !== "ingress";
     if (isClosed) node.warn(`has no effect, as under Docker, because all networks of ${out.name} are internal`);
     else if (Number(published) === 0)
       node.warn(`names no port of the machine, so only other services reach ${target}: write ${target}:${target}`);
-    else if (keepsPorts && mode !== "ingress" && !isSingle)
+    else if (staysAsInDocker && !isSingle)
       node.refuse(
         `publishes port ${published} as Docker did, which suits one replica. To put the cluster's proxy in front of several, write {published: ${published}, target: ${target}, mode: ingress}`,
       );
-    else if (isLocal || staysHere || (keepsPorts && mode !== "ingress")) {
+    else if (isLocal || staysHere || staysAsInDocker) {
       out.text("PublishPort", node, `${host}${published}:${target}/${protocol}`);
       if (ipv6Pairs.length > 0 && !isJob && listeners <= LISTENERS_MAX)
         for (const pair of ipv6Pairs) out.add("X-Fleet", "PublishIPv6", pair, node);
