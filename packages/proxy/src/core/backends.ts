@@ -88,76 +88,79 @@ const POOL_OPTION = "pool-purge-delay 400ms";
  * - `here-` has the replicas on this machine for HTTP requests that stay on it. See local-hop.ts.
  */
 export function backendsOf(service: ProxiedService, directory: string): Backend[] {
-  const { name, routes, slots } = service;
+  return service.routes.flatMap((route) => backendsOfRoute(service, route, directory));
+}
+
+function backendsOfRoute(service: ProxiedService, route: Route, directory: string): Backend[] {
+  const { name, slots } = service;
   const machines = slots.map(({ peer, fallback }) => peer ?? fallback?.peer);
   // Another machine's fallback is no better than a replica on this one.
   const others = hasLocalReplica(service) ? slots.map(({ peer, local }) => (local ? undefined : peer)) : machines;
-  return routes.flatMap((route): Backend[] => {
-    const own = `${name}-${route.id}`;
-    const peers = (kind: "to" | "get" | "at", field: PortField, options = "") =>
-      (kind === "at" ? others : machines).map((endpoint, i): Server => {
-        const server = `${kind === "at" ? "p" : "r"}${i}`;
-        return {
-          name: server,
-          options: `${peerTls(directory, own, field)} ${options}${formatProtocol(service, route.id)}`,
-          endpoint,
-          off: "drain",
-          hasPort: true,
-          // lua/machines.lua defines these commands.
-          beforeLeaving: `fleet-leave ${kind}-${own} ${server}`,
-          afterChange: `fleet-balance ${kind}-${own}`,
-        };
-      });
-    const isGrpc = formatProtocol(service, route.id) !== "";
-    const mode = [
-      ...(isHttp(route.id) ? [...HTTP_SETTINGS, isGrpc ? REUSE.grpc : REUSE.http, NO_FAREWELL] : [TCP_SETTING]),
-      formatLimit(isHttp(route.id)),
-    ];
-    const entry = isHttp(route.id) ? [...mode, ...listProbeSettings(service)] : mode;
-    const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
-    // The requests of gRPC share their connections, and a TCP connection cannot use an earlier one.
-    const isPaced = isHttp(route.id) && !isGrpc;
-    const [pacing, limit] = isPaced ? [listPeerLimits(directory), PEER_OPTION] : [[], ""];
-    const limits = listReplicaLimits(service, route.id, directory);
-    const choose = (kind: "to" | "get") =>
-      service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
-    return [
-      // First, so that a replica accepts traffic before it gets any.
-      {
-        name: `open-${own}`,
-        settings: [...mode, ...limits, ...localSettings(service, route, "open", directory)],
-        servers: replicas(service, route, "open"),
-      },
-      {
-        name: `at-${own}`,
-        settings: [
-          ...mode,
-          ...limits,
-          ...localSettings(service, route, "at", directory),
-          "option allbackups",
-          ONWARD_SETTING,
-        ],
-        servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
-      },
-      {
-        name: `to-${own}`,
-        settings: [...entry, ...pacing, ...choose("to")],
-        servers: peers("to", route.id === "all" ? "port" : "zero", limit),
-      },
-      ...(isHttp(route.id)
-        ? [
-            {
-              name: `get-${own}`,
-              settings: [...entry, ...pacing, ...retries, ...choose("get")],
-              servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION} ${limit}`),
-            },
-          ]
-        : []),
-      ...(isHttp(route.id) && mayHopLocally(service)
-        ? [defineLocalHop(service, route, directory, [...entry, ...limits])]
-        : []),
-    ];
-  });
+  const own = `${name}-${route.id}`;
+  const peers = (kind: "to" | "get" | "at", field: PortField, options = "") =>
+    (kind === "at" ? others : machines).map((endpoint, i): Server => {
+      const server = `${kind === "at" ? "p" : "r"}${i}`;
+      return {
+        name: server,
+        options: `${peerTls(directory, own, field)} ${options}${formatProtocol(service, route.id)}`,
+        endpoint,
+        off: "drain",
+        hasPort: true,
+        // lua/machines.lua defines these commands.
+        beforeLeaving: `fleet-leave ${kind}-${own} ${server}`,
+        afterChange: `fleet-balance ${kind}-${own}`,
+      };
+    });
+  const isGrpc = formatProtocol(service, route.id) !== "";
+  const mode = [
+    ...(isHttp(route.id) ? [...HTTP_SETTINGS, isGrpc ? REUSE.grpc : REUSE.http, NO_FAREWELL] : [TCP_SETTING]),
+    formatLimit(isHttp(route.id)),
+  ];
+  const entry = isHttp(route.id) ? [...mode, ...listProbeSettings(service)] : mode;
+  const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+  // The requests of gRPC share their connections, and a TCP connection cannot use an earlier one.
+  const isPaced = isHttp(route.id) && !isGrpc;
+  const pacing = isPaced ? listPeerLimits(directory) : [];
+  const limit = isPaced ? PEER_OPTION : "";
+  const limits = listReplicaLimits(service, route.id, directory);
+  const choose = (kind: "to" | "get") =>
+    service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
+  return [
+    // First, so that a replica accepts traffic before it gets any.
+    {
+      name: `open-${own}`,
+      settings: [...mode, ...limits, ...localSettings(service, route, "open", directory)],
+      servers: replicas(service, route, "open"),
+    },
+    {
+      name: `at-${own}`,
+      settings: [
+        ...mode,
+        ...limits,
+        ...localSettings(service, route, "at", directory),
+        "option allbackups",
+        ONWARD_SETTING,
+      ],
+      servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
+    },
+    {
+      name: `to-${own}`,
+      settings: [...entry, ...pacing, ...choose("to")],
+      servers: peers("to", route.id === "all" ? "port" : "zero", limit),
+    },
+    ...(isHttp(route.id)
+      ? [
+          {
+            name: `get-${own}`,
+            settings: [...entry, ...pacing, ...retries, ...choose("get")],
+            servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION} ${limit}`),
+          },
+        ]
+      : []),
+    ...(isHttp(route.id) && mayHopLocally(service)
+      ? [defineLocalHop(service, route, directory, [...entry, ...limits])]
+      : []),
+  ];
 }
 
 function defineLocalHop(service: ProxiedService, route: Route, directory: string, mode: readonly string[]): Backend {
