@@ -149,7 +149,10 @@ export const CALLS = {
   debug: stream("machine-write", DebugRequest, Output),
   /** Says whether a disk can be taken out of the mirror. It may restore unreadable sectors from the other disk. */
   "check-mirror": stream("machine-write", Empty, Output),
-  /** `plan` says what `replace` would do, and `plan-keep` what `keep` would do. Release 0.6.0 refuses `plan-keep` with status 400. */
+  /**
+   * `plan` says what `replace` would do, and `plan-keep` what `keep` would do. Release 0.6.0 refuses `plan-keep` with
+   * status 400.
+   */
   "change-mirror": stream(
     "machine-write",
     z.object({ do: z.enum(["plan", "replace", "plan-keep", "keep"]), disk: Text }),

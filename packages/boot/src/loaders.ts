@@ -45,7 +45,10 @@ export async function updateLoaders(esp: string, root = "/"): Promise<boolean> {
   return true;
 }
 
-/** Swaps two names of a directory durably. The old files stay until the next change, so no power cut finds them reused. */
+/**
+ * Swaps two names of a directory durably. The old files stay until the next change, so their blocks have not been
+ * reused if a power cut undoes the swap.
+ */
 export async function exchange(next: string, current: string): Promise<void> {
   if (libc().renameat2(AT_FDCWD, next, AT_FDCWD, current, RENAME_EXCHANGE) !== 0)
     throw new BootStateError(`cannot exchange ${next} and ${current}: errno ${libc().errno()}`);

@@ -45,7 +45,10 @@ export interface SystemdUnitManagerOptions {
 const SYSTEM_BUS = "unix:path=/run/dbus/system_bus_socket";
 const RETRY_FIRST_MS = 50;
 const RETRY_MS_MAX = 2000;
-/** A reload for which nothing waits comes this long after the last change, because systemd starts and stops nothing during it. */
+/**
+ * Delay from the last change to a reload that no caller waits for. Such a reload is postponed because systemd starts
+ * and stops no unit while it reloads.
+ */
 const LATE_RELOAD_MS = 10_000;
 
 /**
@@ -314,7 +317,10 @@ export class SystemdUnitManager implements UnitManager {
     }
   }
 
-  /** Reports whether systemd has none of these units in memory, and so reads their files at their next use. A template may have instances there. */
+  /**
+   * Reports whether systemd has none of these units in memory, and so reads their files at their next use. It returns
+   * false for a template, whose instances may be in memory.
+   */
   async #holdsNone(names: readonly string[]): Promise<boolean> {
     if (names.some((name) => isTemplate(parseUnitName(name)))) return false;
     const systemd = await this.#connected();
@@ -322,7 +328,10 @@ export class SystemdUnitManager implements UnitManager {
     return !held.includes(true);
   }
 
-  /** Reports whether systemd finds the files of these units. It notices a new link only by the time of its directory, which is coarse. */
+  /**
+   * Reports whether systemd finds the files of these units. It notices a new link only by the time of its directory,
+   * which is coarse.
+   */
   async #findsAll(names: readonly string[]): Promise<boolean> {
     const systemd = await this.#connected();
     const origins = await Promise.all(names.map((name) => systemd.originOf(name)));
@@ -331,7 +340,10 @@ export class SystemdUnitManager implements UnitManager {
     );
   }
 
-  /** Schedules a reload after a change of links. Until then, `systemctl status` of newer systemd versions warns about every unit of the machine. */
+  /**
+   * Schedules a reload after a change of links. Until then, `systemctl status` of newer systemd versions warns about
+   * every unit of the machine.
+   */
   #reloadLater(): void {
     clearTimeout(this.#lateReload);
     this.#lateReload = setTimeout(() => {

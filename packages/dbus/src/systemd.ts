@@ -105,7 +105,10 @@ export class Systemd {
     await this.#manager("Reload");
   }
 
-  /** Reports whether systemd has a unit in memory. It drops a unit that is neither active, failed nor referenced. Unlike other queries, this one loads nothing. */
+  /**
+   * Reports whether systemd has a unit in memory. It drops a unit that is neither active, failed nor referenced. Unlike
+   * other queries, this one loads nothing.
+   */
   async holdsUnit(name: string): Promise<boolean> {
     try {
       await this.#manager("GetUnit", "s", [name]);

@@ -35,7 +35,10 @@ export function readContainerMemory(): Memory | undefined {
   return parseCgroupMemory(read("max"), read("current"), read("stat"));
 }
 
-/** Returns the memory that the programs of this machine can get. In a container, either its limit or its host may be the tighter bound. */
+/**
+ * Returns the memory that the programs of this machine can get. In a container, either its limit or its host may be the
+ * tighter bound.
+ */
 export function readMachineMemory(): Memory {
   const ofKernel = readKernelMemory();
   const ofContainer = isInContainer() ? readContainerMemory() : undefined;

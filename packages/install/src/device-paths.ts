@@ -7,7 +7,10 @@ import { type Medium, partitionPath, presentPathOf } from "./core/kernel-names.t
 /** A disk without a serial number has only the link of its port. */
 const LINK_DIRECTORIES = ["/dev/disk/by-id", "/dev/disk/by-path"];
 
-/** Returns the present node of the device that has a name at the first boot, also for a partition that does not exist yet. */
+/**
+ * Returns the present node of the device that has a name at the first boot, also for a partition that does not exist
+ * yet.
+ */
 export async function resolveDevice(name: string, medium: Medium | undefined): Promise<string> {
   const [, disk = name, number] = /^(.+)-part(\d+)$/.exec(name) ?? [];
   const present = presentPathOf(disk, medium);

@@ -62,7 +62,10 @@ export class Rehearsal {
     return [...this.#warnings];
   }
 
-  /** @throws {DiskConflict} if the first boot would stop @throws {InstallError} if it would erase what the operator keeps */
+  /**
+   * @throws {DiskConflict} if the first boot would stop
+   * @throws {InstallError} if it would erase what the operator keeps
+   */
   async run(config: Config): Promise<void> {
     const { disks, raid, luks, filesystems } = config.storage;
     this.#arrays = raid;
@@ -210,7 +213,10 @@ export class Rehearsal {
     return findRegions(this.#disks, { name, path }).map((match) => ({ ...match, name }));
   }
 
-  /** Returns all places that the first boot could take for a device. An array or a volume that is not there yet has none. */
+  /**
+   * Returns all places that the first boot could take for a device. An array or a volume that is not there yet has
+   * none.
+   */
   async #find(name: string): Promise<Place[]> {
     const assembled = this.#assembled.get(name)?.map((place) => ({ ...place, name }));
     const places = assembled ?? (await this.#match(name)).map((place) => (place.isMember ? intoArray(place) : place));

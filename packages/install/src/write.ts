@@ -133,8 +133,10 @@ export const withVolumeId = <T extends Pick<WriteOptions, "volumeId">>(options: 
 });
 
 /**
- * Does all that can fail for other reasons than a disk, and returns what the partitions of an image put into these places.
- * Without a `volumeId`, the ESP keeps its id. An unattended medium recognizes its own work by that id, also on a mirror's new disk.
+ * Returns the data to write into these places for the partitions of an image. Every step that can fail for a reason
+ * other than a disk error runs before this function returns.
+ * Without a `volumeId`, the ESP keeps its id. An unattended medium recognizes its own work by that id, also on a
+ * mirror's new disk.
  */
 export async function chunksOf(
   image: FileHandle,

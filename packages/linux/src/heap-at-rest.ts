@@ -58,8 +58,9 @@ export function shrinkHeapAtRest(growthBytes?: number): void {
 }
 
 /**
- * Keeps V8 from collecting type feedback and compiling machine code for a function before its hundredth call, instead of its eighth. Code that
- * only runs while a daemon starts then leaves nothing behind, and code under load gets there within moments. Call it before loading that code.
+ * Keeps V8 from collecting type feedback and compiling machine code for a function before its hundredth call, instead
+ * of its eighth. Code that only runs while a daemon starts then leaves nothing behind, and code under load gets there
+ * within moments. Call it before loading that code.
  */
 export function compileOnlyHotCode(): void {
   setFlagsFromString("--invocation-count-for-feedback-allocation=100");

@@ -39,7 +39,10 @@ function readOutcomes({ server, isHttp, count }: Row): Partial<Outcomes> {
   return { ...common, answered: count("hrsp_2xx") + count("hrsp_3xx") + refused, failed: count("hrsp_5xx") };
 }
 
-/** Sums the statistics of the backends on the callers' side, by service. The table of probes and the refusals follow them. */
+/**
+ * Sums the statistics of the backends on the callers' side, by service. The table of probes and the refusals follow
+ * them.
+ */
 export function parseTraffic(csv: string, log: FailureLog): Map<string, Traffic> {
   if (!csv.includes(",stot,")) throw new ProxyError("HAProxy has no statistics");
   const found = new Map<string, Traffic>();

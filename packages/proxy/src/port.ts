@@ -34,7 +34,10 @@ export interface Traffic extends Outcomes {
   readonly waitedMs: number;
   /** The latest failure for each of some combinations of a client and a path. */
   readonly failures: readonly Failure[];
-  /** The failed requests that were refused because the service was overloaded. Undefined if the proxy does not count them. */
+  /**
+   * The failed requests that were refused because the service was overloaded. Undefined if the proxy does not count
+   * them.
+   */
   readonly refused?: number;
   /** The part that was for a health path. Undefined if there was none, or if the proxy does not count it. */
   readonly probes?: Probes;

@@ -1,5 +1,6 @@
 // Lets tests adapt to a slow or busy host. vitest.config.ts measures the host once for each run, and passes the result
-// to the tests in a variable. Only the patience and the load of a test may depend on it, never a setting of the product.
+// to the tests in a variable. Only the patience and the load of a test may depend on it, never a setting of the
+// product.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 

@@ -104,8 +104,8 @@ export interface JournalEntry {
  */
 export interface UnitManager extends AsyncDisposable {
   /**
-   * Writes unit files and makes them known to the manager. A changed file takes effect at the unit's next start and does not affect running
-   * processes. If a name or file is invalid, throws and changes nothing.
+   * Writes unit files and makes them known to the manager. A changed file takes effect at the unit's next start and
+   * does not affect running processes. If a name or file is invalid, throws and changes nothing.
    */
   load(units: readonly UnitFile[]): Promise<void>;
   /** Reports whether a path exists on the machine of the units. Absent, or undefined, if the manager cannot find that out. */

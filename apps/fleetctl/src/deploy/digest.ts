@@ -12,7 +12,9 @@ const IGNORED = /^\.(?:git|gitkeep|keep|gitignore)$/;
 /** It is short, so that it does not reveal the content of a small secret. */
 const DIGEST_LENGTH = 8;
 
-/** Returns a digest of the names and contents of all files. Returns undefined if they are too many, or cannot be read. */
+/**
+ * Returns a digest of the names and contents of all files. Returns undefined if they are too many, or cannot be read.
+ */
 export async function digestFiles(root: string): Promise<string | undefined> {
   const hash = createHash("sha256");
   const pending = [""];

@@ -2,7 +2,10 @@
 import { CommandError } from "../io.ts";
 import { type Computer, DOCKER } from "./computer.ts";
 
-/** Prints the owner, the arguments and the runtime directory of each daemon. One inside a container is not this computer's. */
+/**
+ * Prints the owner, the arguments and the runtime directory of each daemon. It skips daemons that run inside a
+ * container.
+ */
 const LIST = `for comm in $(grep -lx dockerd /proc/[0-9]*/comm 2>/dev/null); do
   process=\${comm%/comm}
   [ "$process/ns/pid" -ef /proc/self/ns/pid ] || continue
@@ -22,7 +25,10 @@ export function findSocket(line: string): string {
   return owner === "0" ? USUAL_SOCKET : `${runtimeDirectory || `/run/user/${owner}`}/docker.sock`;
 }
 
-/** Returns the sockets of the running daemons. A request to the socket of a stopped one would start it, and its containers. */
+/**
+ * Returns the sockets of the running daemons. Stopped daemons are left out, because a request to their sockets would
+ * start them and their containers.
+ */
 export async function listSockets(computer: Computer): Promise<string[]> {
   const lines = (await computer.run(LIST)).split("\n").filter((line) => line !== "");
   return [...new Set(lines.map(findSocket))];

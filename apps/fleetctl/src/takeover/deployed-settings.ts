@@ -1,5 +1,6 @@
-// Docker starts from its own files, which may be older than what was deployed since. Going back must not restore a revoked password.
-// So the files here are compared with the cluster, and Docker's containers and files with the files here.
+// Docker starts from its own files, which may be older than what was deployed since. Going back must not restore a
+// revoked password. So the files here are compared with the cluster, and Docker's containers and files with the files
+// here.
 import { posix } from "node:path";
 import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";

@@ -47,7 +47,9 @@ export function readIptablesRules(text: string): Rule[] {
   return rules;
 }
 
-/** Returns the administrator's rules, and the elements of their sets, in the output of `nft --stateless list ruleset`. */
+/**
+ * Returns the administrator's rules, and the elements of their sets, in the output of `nft --stateless list ruleset`.
+ */
 export function readNftablesRules(text: string): Rule[] {
   const rules: Rule[] = [];
   let table = "";

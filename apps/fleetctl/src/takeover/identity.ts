@@ -56,7 +56,10 @@ export async function checkOwnHostNames(comparison: Comparison, findings: Findin
   }
 }
 
-/** Returns the ports on which programs listen at exactly this IPv4 address. @param sockets the text of /proc/net/tcp and its siblings */
+/**
+ * Returns the ports on which programs listen at exactly this IPv4 address.
+ * @param sockets the text of /proc/net/tcp and its siblings
+ */
 export function listBoundPorts(sockets: string, address: string): number[] {
   const hex = Buffer.from(address.split(".").map(Number).toReversed()).toString("hex");
   const listening = new RegExp(`^ *\\d+: (?:0{16}FFFF0000)?${hex}:(\\w+) 0+:0000 `, "gim");

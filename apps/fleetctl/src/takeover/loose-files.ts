@@ -1,4 +1,5 @@
-// Finds what a container has written or deleted outside of its mounts. A takeover loses these changes, in both directions.
+// Finds what a container has written or deleted outside of its mounts. A takeover loses these changes, in both
+// directions.
 import { quoteShellWord } from "@keelson/types";
 import { isScratchPath } from "@keelson/unit";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
@@ -9,7 +10,9 @@ import type { DockerContainer } from "./inventory.ts";
 const DISPOSABLE =
   /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)|^\/(?:\.dockerenv|etc\/(?:hosts|hostname|resolv\.conf|localtime|mtab))$/;
 
-/** Prints the mode in hexadecimal, the time of the last write, and the name of each file that it reads from its input. */
+/**
+ * Prints the mode in hexadecimal, the time of the last write, and the name of each file that it reads from its input.
+ */
 const DESCRIBE = `cd "/proc/$1/root" && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
 
 /**
@@ -35,7 +38,8 @@ export function explainLooseFiles(name: string, files: readonly string[], progra
 }
 
 /**
- * Returns such changes of a service's replicas on this machine, or undefined if none of them has run here.
+ * Returns what a service's replicas on this machine have changed outside of their mounts, or undefined if none of them
+ * has run here.
  * @param targets the mount points, for which the runtime creates empty files
  */
 export async function listLayerFiles(
@@ -55,7 +59,8 @@ export async function readChanges(docker: Computer, { id }: DockerContainer): Pr
 }
 
 /**
- * Returns such changes among the lines of `docker diff`. In a stopped container, it cannot tell which ones are harmless.
+ * Returns the changes outside of a container's mounts, from the lines of `docker diff`. Harmless ones, such as a new
+ * owner, are left out only if the container is running.
  * @param provided further paths that are not the container's own
  */
 export async function listLooseFiles(

@@ -1,4 +1,5 @@
-// Finds out what corresponds to each of Docker's mounts. Mount points decide that, because names can differ. These functions are pure.
+// Pairs each of Docker's mounts with a mount of a replica. They are matched by mount point, because names can differ.
+// These functions are pure.
 import { posix } from "node:path";
 import { nameOf } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
@@ -81,7 +82,8 @@ export function matchData(
       else others.push({ ...succession, mount, counterpart });
     }
   }
-  // A service without replicas has no container, and a job has no unit between its runs. Their volumes still have names.
+  // A service without replicas has no container, and a job has no unit between its runs. Their volumes still have
+  // names.
   for (const [name, source] of volumes) {
     const path = `${VOLUME_DIRECTORY}/${name}`;
     const isUsed = replicas.some(({ mounts }) => mounts.some((mount) => mount.path === path));

@@ -39,7 +39,9 @@ function listSources(mounts: readonly DockerMount[]): string[] {
   return sources.filter((path) => path !== undefined).filter((path) => !isInDataRoot(path));
 }
 
-/** Returns what the cluster stores: the paths of the services, and those of stopped containers that may follow later. */
+/**
+ * Returns what the cluster stores: the paths of the services, and those of stopped containers that may follow later.
+ */
 export async function storeOrigin(
   project: Project,
   origin: Origin,

@@ -29,7 +29,9 @@ export interface TakeoverRecord {
   readonly containers: readonly Remembered[];
   /** In the direction of the current phase. */
   readonly copies: readonly Copy[];
-  /** The directories that came from Docker, including those that are used in place. The script rt-seed looks for them. */
+  /**
+   * The directories that came from Docker, including those that are used in place. The script rt-seed looks for them.
+   */
   readonly paths: readonly string[];
   readonly services: readonly string[];
   /** The origin that the cluster stores. The script rt-forward looks for its `keepsPorts`. Missing in release 0.6.0. */

@@ -16,7 +16,10 @@ import { isWithin, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "@keelson/volumes/
 /** What a container of Keelson has at a mount point. */
 export type ReplicaMount = { readonly target: string } & (
   | {
-      /** `data` is a volume of the cluster. `machine` is another path of the machine, such as /var/log or a read-only one. */
+      /**
+       * `data` is a volume of the cluster. `machine` is another path of the machine, such as /var/log or a read-only
+       * one.
+       */
       readonly kind: "data" | "machine";
       readonly path: string;
     }

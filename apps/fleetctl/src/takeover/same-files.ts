@@ -17,7 +17,10 @@ const OF_SERVER = /^\/(?:var\/log|etc\/(?:timezone|hostname|os-release)|var\/lib
 export const locateHere = (project: Project, { directory }: DockerContainer, path: string): string =>
   directory === undefined ? path : posix.resolve(project.directory, posix.relative(directory, path));
 
-/** Refuses a file or directory that is not copied, unless both sides have the same. It may contain a revoked password. */
+/**
+ * Refuses a file or directory that is not copied, unless both sides have the same. An outdated file may contain a
+ * revoked password.
+ */
 export async function checkSame(
   { site, forgetData }: Comparison,
   theirs: string,

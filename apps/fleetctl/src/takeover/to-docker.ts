@@ -1,4 +1,5 @@
-// `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in place.
+// `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in
+// place.
 import { posix } from "node:path";
 import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";

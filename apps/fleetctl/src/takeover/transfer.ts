@@ -40,7 +40,10 @@ rsync -aAXH --numeric-ids --modify-window=-1 --checksum --delete --backup --back
 sync --file-system "$to"; rm -rf --one-file-system "$incoming"
 if [ -e "$aside" ]; then echo "$aside"; fi`;
 
-/** Links to $1 if that is not at $2. A container would give an empty volume the owner and the files of its image again. */
+/**
+ * Makes $2 a link to the copy $1, unless $2 exists. Also marks a volume as filled, because a container would otherwise
+ * give an empty one the owner and the files of its image.
+ */
 const PRESENT = `[ -e "$2" ] || [ -h "$2" ] || { mkdir -p "\${2%/*}"; ln -sT "$1" "$2"; }
 case $2 in /var/lib/rkt/volumes/*) [ ! -d "$2" ] || RKT_IS_FILLED=1 /usr/lib/rkt/rt-create volume "$2" ;; esac
 sync --file-system "\${2%/*}/"`;
@@ -60,7 +63,9 @@ export class Transfer {
   readonly #listings = new Map<Copy, Listing>();
   readonly #isShared: boolean;
 
-  /** @param isShared whether the server's own jobs may keep writing to the data, so that the copy may miss their changes */
+  /**
+   * @param isShared whether the server's own jobs may keep writing to the data, so that the copy may miss their changes
+   */
   constructor(source: Computer, target: Computer, copies: readonly Copy[], { isShared = false } = {}) {
     this.#isShared = isShared;
     this.#source = source;

@@ -1,5 +1,5 @@
-// The rule that chooses between the disks of a mirror. `choose_disks` in image/flavors/metal/initramfs/system-disk.sh is
-// the same rule for the initramfs, and packages/install/test/choose-halves.slow.test.ts tests both with one table.
+// The rule that chooses between the disks of a mirror. `choose_disks` in image/flavors/metal/initramfs/system-disk.sh
+// is the same rule for the initramfs, and packages/install/test/choose-halves.slow.test.ts tests both with one table.
 
 /** What a disk of the mirror says about itself. */
 export interface MirrorMember {

@@ -16,7 +16,8 @@ export interface Replacement {
 }
 
 /**
- * Chooses the half that a disk replaces. It never gives up a sector or a boot file that only this half is known to deliver.
+ * Chooses the half that a disk replaces. It refuses to replace a half that has the only known good copy of a sector or
+ * a boot file.
  *
  * @param named the half that the disk is at the moment, or undefined if it is not in the array
  * @throws {BootStateError} with the reason for a refusal

@@ -7,7 +7,9 @@ export const CONSOLE_SETUP = [
   "if serial --unit=0 --speed=115200; then terminal_output serial; fi",
 ];
 
-/** Sets `left` to one less than `tries`, unless that is 0. GRUB has no arithmetic, so this is a chain of comparisons. */
+/**
+ * Sets `left` to one less than `tries`, unless that is 0. GRUB has no arithmetic, so this is a chain of comparisons.
+ */
 export const COUNT_DOWN = [
   ...Array.from({ length: TRIES_MAX }, (_, i) => {
     const tries = TRIES_MAX - i;

@@ -22,7 +22,10 @@ function start {
   echo "keelson: $2 cannot be loaded from $1"
 }`;
 
-/** Sets `best` to the ESP that `compareEsps` prefers. A damaged grubenv names no mirror, and then any other one is better. */
+/**
+ * Sets `best` to the ESP that `compareEsps` prefers. A damaged grubenv names no mirror, and then any other one is
+ * better.
+ */
 const FIND_BEST = `set best="$root"; set esps=""
 read_state "$best"
 set own="$mirror"; set best_epoch="$epoch"; set best_generation="$generation"; set best_tries="$tries"
@@ -54,7 +57,10 @@ for esp in $esps; do
   fi
 done`;
 
-/** Sets `entry` as `decideBoot` does. A try that neither ESP can count is not made, because it might be made for ever. */
+/**
+ * Sets `entry` as `decideBoot` does. GRUB skips the trial entry if neither ESP can store the number of remaining tries,
+ * because a broken entry would then be tried at every boot.
+ */
 const CHOOSE_ENTRY = `read_state "$best"
 set entry="$default"; set left=""
 if [ -n "$trial" ]; then
@@ -90,8 +96,8 @@ sleep 5
 reboot`;
 
 /**
- * Returns GRUB's script for a mirror. It takes the entry from the most current ESP, because the firmware may start a disk
- * that has missed updates. It takes the entry's files from whichever ESP can deliver them.
+ * Returns GRUB's script for a mirror. It takes the entry from the most current ESP, because the firmware may start a
+ * disk that has missed updates. It takes the entry's files from whichever ESP can deliver them.
  */
 export function mirrorGrubConfig(): string {
   return [

@@ -112,7 +112,10 @@ export class MirroredBootControl implements BootControl {
     return { current, stamp };
   }
 
-  /** Returns the ESPs whose entries can be read, the best one first. One with damaged entries comes last, since it would pass them on. */
+  /**
+   * Returns the ESPs whose entries can be read, the best one first. One with damaged entries comes last, since it would
+   * pass them on.
+   */
   async #rank(): Promise<readonly [Ranked, ...Ranked[]]> {
     const readable: Ranked[] = [];
     for (const each of await this.#parts.listEsps()) {

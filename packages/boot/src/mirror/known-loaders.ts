@@ -48,7 +48,10 @@ export async function learnLoaders(
   return { own, checksums };
 }
 
-/** Release 0.6.0 kept no record, so its files are taken as they are, unless an ESP already has the running version's. */
+/**
+ * Returns the checksums to trust for a loader of release 0.6.0, which recorded none. These are the checksums of the
+ * present files, unless an ESP already has the loader of the running version.
+ */
 async function listUnrecorded(esps: readonly EspFs[], path: string, own: string): Promise<string[]> {
   const results = await Promise.allSettled(esps.map((esp) => esp.read(path)));
   const present = results.filter((result) => result.status === "fulfilled").map(({ value }) => checksumOf(value));

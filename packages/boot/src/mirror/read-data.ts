@@ -1,4 +1,5 @@
-// Proves that one disk of the running mirror can deliver all data. md knows a bad sector only once it has tried to use it.
+// Proves that one disk of the running mirror can deliver all data. md knows a bad sector only once it has tried to use
+// it.
 import { rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { run } from "@keelson/host/command";
@@ -18,8 +19,8 @@ export interface Progress {
 }
 
 /**
- * Reads all data of a half that is in sync, and records the result for the status. If a sector fails, md gets the chance
- * to write it again from the other half, which makes a disk use a spare sector.
+ * Reads all data of a half that is in sync, and records the result for the status. If a sector fails, md gets the
+ * chance to write it again from the other half, which makes a disk use a spare sector.
  */
 export async function checkData(half: MirrorHalf, progress: Progress): Promise<void> {
   let isReadable = await canRead(half, progress);

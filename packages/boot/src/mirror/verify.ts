@@ -44,7 +44,10 @@ async function verifyGrubEntry(esp: EspFs, { id, number, options, bootcsum }: Bo
   if (parsed.options !== options || parsed.bootcsum !== bootcsum) throw new BootStateError(`${path} is damaged`);
 }
 
-/** Reports whether GRUB's file for an entry says something else than the other one. Nothing tells which of them is right. */
+/**
+ * Reports whether GRUB's file for a boot entry disagrees with the entry's own file. There is no way to tell which of
+ * the two is right.
+ */
 export async function hasContradiction(esp: EspFs, entries: readonly BootEntry[]): Promise<boolean> {
   const { grubFiles } = await readEsp(esp);
   const forGrub = readBootState({ entryFiles: new Map(), grubenv: undefined, grubFiles }).entries;

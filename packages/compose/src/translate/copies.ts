@@ -7,7 +7,10 @@ import { PROJECTS } from "./colocate.ts";
 export const locateCopy = (project: string, source: string): string =>
   posix.join("/var/lib", PROJECTS, project, source.replaceAll(/(?<=\/)\.\.(?=\/|$)/g, "_parent"));
 
-/** A file gets no directory of its own, in which the container of a later deploy could replace it with a link to the machine's files. */
+/**
+ * Returns a name without slashes for the copy of a file. If the copy were in a subdirectory, the container of a later
+ * deploy could mount that, and replace the file with a link to the machine's files.
+ */
 export function flatten(source: string): string {
   const name = source.slice("./".length);
   if (/^\w[\w.-]{0,99}$/.test(name)) return name;

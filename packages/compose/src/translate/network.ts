@@ -53,7 +53,8 @@ function readPort(node: Node, keepsPorts: boolean) {
 
 /**
  * Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs
- * its clients' addresses. With `keepsPorts`, as after a takeover from Docker, the proxy gets only those that ask for it.
+ * its clients' addresses. With `keepsPorts`, as after a takeover from Docker, the proxy gets only those that ask for
+ * it.
  */
 export function translatePorts(out: Output, isPinned: boolean, keepsPorts = false): void {
   const isJob = out.last("Type") === "oneshot";

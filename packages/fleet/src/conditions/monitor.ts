@@ -51,7 +51,10 @@ const REFRESH_MS = 1_500;
 const REWORD_MS = 60_000;
 /** Time after the registration in which the proxy starts and its checks run. */
 const SETTLE_MS = 20_000;
-/** A healthy worker assesses the services of the cluster at an interval of this time for each service, and at least once a minute. */
+/**
+ * A healthy worker assesses the services of the cluster at an interval of `SERVICE_MS` times their number, and at least
+ * once a minute.
+ */
 const SERVICE_MS = 100;
 const ASSESS_MAX_MS = 60_000;
 
@@ -196,7 +199,8 @@ export class ConditionMonitor {
       if (listMembers === undefined)
         this.#rollCall.recall().catch((error: unknown) => logger.warn("cannot read earlier events", { error }));
     }
-    // A worker records no events, and publishes only its own findings. While it has none, nothing waits for its view of the other machines' services.
+    // A worker records no events, and publishes only its own findings. While it has none, nothing waits for its view of
+    // the other machines' services.
     const own = this.findOwn();
     const intervalMs = Math.min(ASSESS_MAX_MS, SERVICE_MS * registry.view.serviceEntries("service").size);
     this.#publish(this.#list(own, hasEngine || own.length > 0 ? 0 : intervalMs));

@@ -91,7 +91,10 @@ export interface HealthReport {
   readonly unnamedVolumes?: readonly string[];
   /** The TCP ports on which a replica's container listens. Undefined if they are not known. */
   readonly openPorts?: readonly number[];
-  /** The most memory that a replica had used when the last deploy of its service began. It is only reported if that deploy can have spares. */
+  /**
+   * The most memory that a replica had used when the last deploy of its service began. It is only reported if that
+   * deploy can have spares.
+   */
   readonly memoryBytes?: number;
 }
 

@@ -9,7 +9,10 @@ import { nodeOf, partitionNameOf, partitionsOf, systemDisks } from "../stages/di
 /** Path of the disk or partition whose file system has a label. */
 export const labelled = (root: string, label: string): string => join(root, "dev/disk/by-label", label);
 
-/** Returns the partition in which an installer has stored this machine's configuration. One on another disk belongs to another machine. */
+/**
+ * Returns the partition in which an installer has stored this machine's configuration. One on another disk belongs to
+ * another machine.
+ */
 export function findInstalledPartition(): string | undefined {
   const partitions = [...systemDisks()].flatMap((disk) => [...partitionsOf(disk).values()]);
   const own = partitions.find((sys) => partitionNameOf(sys) === CONFIG_LABEL);

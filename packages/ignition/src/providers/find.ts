@@ -40,8 +40,8 @@ const NAMED_DISK_MS = 30_000;
 const ANY_DISK_MS = 10_000;
 
 /**
- * Finds the configuration of this machine: on the kernel command line, from an installer, in the image, from the hypervisor, on a disk, or from the cloud that the
- * firmware names. The first source that has one counts.
+ * Finds the configuration of this machine: on the kernel command line, from an installer, in the image, from the
+ * hypervisor, on a disk, or from the cloud that the firmware names. The first source that has one counts.
  */
 export async function findConfig(options: FindOptions): Promise<FoundConfig | undefined> {
   const { root, log, installedPartition } = options;

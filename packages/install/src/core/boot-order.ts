@@ -2,7 +2,9 @@
 
 export const BOOT_LABEL = "Keelson OS";
 
-/** The device paths of PXE and HTTP boot. Some firmware hides them behind a path of its vendor, and has only the label. */
+/**
+ * The device paths of PXE and HTTP boot. Some firmware hides them behind a path of its vendor, and has only the label.
+ */
 const NETWORK_PATH = /\b(?:MAC|IPv[46]|Uri)\(|\bBBS\((?:Network|0x0*6|6),/i;
 const NETWORK_LABEL = /\b(?:i?PXE|HTTP|IPv?[46]|Network|NIC)(?:v[46])?\b/i;
 const REMOVABLE_LABEL = /\b(?:USB|CD|DVD|CDROM|Optical|Floppy|Removable)\b/i;
@@ -45,7 +47,7 @@ function isNetwork({ label, devicePath }: BootEntry): boolean {
   return NETWORK_PATH.test(devicePath) || NETWORK_LABEL.test(label);
 }
 
-/** The firmware passes over an inactive entry and its own programs, and usually finds no medium in a removable drive. */
+/** The firmware skips an inactive entry and its own programs, and usually finds no medium in a removable drive. */
 const isPassedOver = ({ isActive, label, devicePath }: BootEntry): boolean =>
   !isActive || APPLICATION_PATH.test(devicePath) || REMOVABLE_LABEL.test(label) || REMOVABLE_PATH.test(devicePath);
 

@@ -51,8 +51,8 @@ function parseCondition(text: string): (disk: Disk) => boolean {
 }
 
 /**
- * Returns the usable disks that fit a choice. If it also fits an unusable disk, the operator may have meant that one, so
- * the others must be empty.
+ * Returns the usable disks that fit a choice. If it also fits an unusable disk, the operator may have meant that one,
+ * so the others must be empty.
  * @throws {InstallError}
  */
 function findUsable(disks: readonly Disk[], choice: string): Disk[] {

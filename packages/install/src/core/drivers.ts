@@ -1,8 +1,8 @@
 // Whether an image has the drivers for a machine's devices.
 
 /**
- * Defines the shell function `driver_of`, which takes a device's directory in /sys. It prints the name of the device and
- * the driver of its controller.
+ * Defines the shell function `driver_of`, which takes a device's directory in /sys. It prints the name of the device
+ * and the driver of its controller.
  */
 export const DRIVER_OF = `driver_of() {
   name=

@@ -43,7 +43,10 @@ export function findPool(type: string, header: Uint8Array): string | undefined {
   }
 }
 
-/** Returns the byte of an array's member at which the array's data begins. Formats with a superblock at the end have none before it. */
+/**
+ * Returns the offset of an array's data on one of its members. The offset is 0 for formats that have their superblock
+ * at the end.
+ */
 export function locateArrayData(header: Uint8Array): number {
   if (header.length < HEADER_BYTES) return 0;
   const view = new DataView(header.buffer, header.byteOffset);

@@ -49,7 +49,10 @@ export const partitionPath = (disk: string, number: number): string => `${disk}$
 const pathOn = (disk: string, number: number | undefined) =>
   number === undefined ? disk : partitionPath(disk, number);
 
-/** Returns the present path of the device that is expected to have a name at the first boot. The disks after a removed medium move up by one letter. */
+/**
+ * Returns the present path of the device that is expected to have a name at the first boot. The disks after a removed
+ * medium move up by one letter.
+ */
 export function presentPathOf(path: string, medium: Medium | undefined): string {
   const name = parseKernelName(path);
   const freed = medium?.stays === false ? parseKernelName(medium.path) : undefined;
@@ -70,7 +73,11 @@ function nextLetters(letters: string): string {
     : head + String.fromCharCode(letters.charCodeAt(head.length) + 1);
 }
 
-/** Checks that a disk will have this name, if the installation could have taken the disk that it means. @throws {InstallError} */
+/**
+ * Refuses a kernel name that no system disk or data disk will have at the first boot, if the operator may have meant
+ * the installer's drive, a disk whose name changes, or a disk that the installation erases.
+ * @throws {InstallError}
+ */
 export function checkNameIsTaken(path: string, competitors: Competitors): void {
   const { medium, dataDisks, targets } = competitors;
   const name = parseKernelName(presentPathOf(path, medium));

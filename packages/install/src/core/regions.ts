@@ -23,7 +23,10 @@ export interface Match<Disk> {
   readonly isMember: boolean;
 }
 
-/** Finds all regions that a device can refer to. Labels and ids are compared directly, because a rescue system may run no udev. */
+/**
+ * Finds all regions that a device can refer to. Labels and ids are compared directly, because a rescue system may run
+ * no udev.
+ */
 export function findRegions<Disk extends Pick<KnownDisk, "regions">>(
   disks: readonly Disk[],
   { name, path }: UsedDevice,
@@ -86,7 +89,9 @@ function isInArray({ signature, inner }: Region, device: string): boolean {
 export const isConfiguredArray = (device: string, arrays: readonly { readonly name: string }[]): boolean =>
   arrays.some(({ name }) => arrayNameOf(device) === (arrayNameOf(name) ?? name));
 
-/** Describes the problem if a name fits several devices. The members of a pool and the paths to one disk are one device. */
+/**
+ * Describes the problem if a name fits several devices. The members of a pool and the paths to one disk are one device.
+ */
 export function describeAmbiguity(device: string, matches: readonly Match<KnownDisk>[]): string | undefined {
   // A snapshot of a disk has all of its labels and UUIDs.
   const identityOf = ({ disk, region, isMember }: Match<KnownDisk>) => {

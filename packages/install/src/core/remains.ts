@@ -61,7 +61,8 @@ const FORMATS: readonly Format[] = [
     placeOf: (superblock) => superblock.getUint32(4) * superblock.getUint32(84),
   },
   {
-    // A partition that has grown no longer shows the size of the groups. Their first tree has the UUID at the same place.
+    // A partition that has grown no longer shows the size of the groups. Their first tree has the UUID at the same
+    // place.
     type: "xfs",
     repair: "xfs_repair",
     firstAt: 0,

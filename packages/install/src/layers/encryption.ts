@@ -13,7 +13,10 @@ import { VOLUME } from "./devices.ts";
 export const LUKS_SECTORS = 32_768;
 const TPM = "/dev/tpmrm0";
 
-/** Has the TPM seal and unseal a secret. It changes no disk. @throws {InstallError} if this system cannot bind a disk to a TPM */
+/**
+ * Has the TPM seal and unseal a secret. It changes no disk.
+ * @throws {InstallError} if this system cannot bind a disk to a TPM
+ */
 export async function checkTpm(): Promise<void> {
   if (!(await pathExists(TPM)))
     throw new InstallError(

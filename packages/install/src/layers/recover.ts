@@ -59,7 +59,10 @@ export async function recoverSystem({ choices, recoveryKey, network, log }: Reco
   await addBootEntries(disks, log);
 }
 
-/** Finds the system on the named disks. A boot looks at all disks, so the result includes those of its mirror that are not named. */
+/**
+ * Finds the system on the named disks. A boot looks at all disks, so the result includes those of its mirror that are
+ * not named.
+ */
 async function findSystem(choices: readonly string[]): Promise<InstalledSystem> {
   const all = await listDisks(...choices);
   const named = choices.length > 0 ? choices.map((choice) => chooseDisk(all, choice)) : all;

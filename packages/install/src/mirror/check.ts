@@ -26,7 +26,10 @@ import { findDiskOf, mountEsps, requireMirror } from "./running.ts";
 /** The start of a root partition, with md's superblock, bitmap and list of bad blocks. */
 const METADATA_BYTES = 1 << 20;
 
-/** Reads the boot files and md's metadata on both disks, and leaves the results for fleetd. Returns the mirror with these results. */
+/**
+ * Reads the boot files and md's metadata on both disks, and leaves the results for fleetd. Returns the mirror with
+ * these results.
+ */
 export async function checkBootFiles(): Promise<MirrorStatus> {
   const { halves } = requireMirror();
   await mountEsps();
@@ -40,7 +43,10 @@ export async function checkBootFiles(): Promise<MirrorStatus> {
   return requireMirror();
 }
 
-/** Brings the copies up to date that stand in for damaged boot files. A disk that fails here is reported by the checks. */
+/**
+ * Updates the spare copies of the BIOS boot code and of the epoch. Errors are ignored, because the checks report a
+ * failing disk.
+ */
 async function saveCopies(): Promise<void> {
   using _lock = await lockMirror();
   const { halves, uuid, epoch } = requireMirror();

@@ -65,7 +65,10 @@ function describeKeep({ halves }: MirrorStatus, kept: ExaminedDisk, isRunning: b
   return lines;
 }
 
-/** Makes the data of a disk the one that counts, and returns what the operator has to do next. @throws {InstallError} */
+/**
+ * Makes one disk the authoritative half of the mirror, and returns what the operator has to do next.
+ * @throws {InstallError}
+ */
 export async function keepDisk({ mirror, kept, epoch, isRunning }: KeepPlan): Promise<string> {
   using _lock = await lockMirror();
   requireUnchanged(mirror);

@@ -98,7 +98,10 @@ export class LiveSystem {
       await this.#require(`put ${quoteShellWord(name)}`, { input: [Buffer.from(text)] });
   }
 
-  /** Lets the installer make its own plan, and returns the lines that it prints. @throws {InstallError} with its reason if it refuses */
+  /**
+   * Lets the installer make its own plan, and returns the lines that it prints.
+   * @throws {InstallError} with its reason if it refuses
+   */
   async check(): Promise<string[]> {
     const { stdout, stderr } = await this.#require("check");
     return `${stderr}\n${stdout}`.split("\n");

@@ -2,7 +2,8 @@ import { DRIVER_OF } from "../core/drivers.ts";
 import { HEADER_BYTES, TYPES_WITH_TIES } from "../core/headers.ts";
 
 /**
- * Prints what `core/survey.ts` reads, and changes nothing. It runs as root on any Linux, so it needs no more than sh, the basic tools, ip and lsblk.
+ * Prints what `core/survey.ts` reads, and changes nothing. It runs as root on any Linux, so it needs no more than sh,
+ * the basic tools, ip and lsblk.
  * `$0` is the value of SSH_CONNECTION, which sudo does not pass on.
  */
 export const SURVEY_SCRIPT = String.raw`

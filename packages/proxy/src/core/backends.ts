@@ -42,7 +42,10 @@ export interface Server {
 
 /** Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. */
 const HTTP_SETTINGS = ["mode http", "option http-no-delay", "balance leastconn"];
-/** Clients of gRPC share no connection, because HAProxy stops reading all streams of a connection while one of them has a slow reader. */
+/**
+ * Clients of gRPC share no connection, because HAProxy stops reading all streams of a connection while one of them has
+ * a slow reader.
+ */
 const REUSE = { http: "http-reuse always", grpc: "http-reuse safe" };
 /** HAProxy would answer a client that has left with status 400, and count these bytes as the replica's. */
 const NO_FAREWELL = "errorfile 400 /dev/null";

@@ -1,8 +1,10 @@
-// Keeps HTTP services answering under overload. docs/internals/overload.md explains the design, and these scripts carry it out:
+// Keeps HTTP services answering under overload. docs/internals/overload.md explains the design, and these scripts carry
+// it out:
 //
 // - lua/replica-limits.lua keeps a queue from forming inside a replica, where nothing could be dropped.
 // - lua/proofs.lua tells such a queue from slow requests.
-// - lua/peer-limits.lua paces new connections to other proxies, whose handshakes would take the processor from the application.
+// - lua/peer-limits.lua paces new connections to other proxies, whose handshakes would take the processor from the
+//   application.
 // - lua/queues.lua orders the requests that wait because of these limits, and refuses the excess.
 // - lua/watches.lua measures the busy backends for them.
 // - lua/processor.lua tells them whether the machine is short of processor time.
@@ -20,17 +22,26 @@ export const PEER_FLOOR = 4;
 /** A replica with fewer open requests than this is never suspected of having a queue. */
 export const SUSPICIOUS_REQUESTS = 4;
 
-/** The header with which a replica's proxy tells the caller that it has a queue, so that more connections would not help. `full` marks a refusal. */
+/**
+ * The header with which a replica's proxy tells the caller that it has a queue, so that more connections would not
+ * help. `full` marks a refusal.
+ */
 const QUEUE_HEADER = "x-fleet-queue";
 
-/** The settings with which a backend refuses a request that has `txn.refused`. `txn.is_quiet` saves a log line that would cost more than that. */
+/**
+ * The settings with which a backend refuses a request that has `txn.refused`. `txn.is_quiet` suppresses the log line,
+ * which would cost more than the refusal.
+ */
 const REFUSAL_SETTINGS = [
   "http-request set-log-level silent if { var(txn.is_quiet) -m found } !{ var(txn.is_logged) -m found }",
   'http-request deny status 503 content-type text/plain string "the service is overloaded\\n" if { var(txn.refused) -m found }',
   "http-after-response set-header retry-after 1 if { status 503 } { var(txn.queued) -m found } !{ res.hdr(retry-after) -m found }",
 ];
 
-/** The setting of a backend whose requests may have to wait. It must follow the rule that starts the watch, and may pause a request. */
+/**
+ * The setting of a backend whose requests may have to wait. It must follow the rule that starts the watch, and may
+ * pause a request.
+ */
 const ENQUEUE = "http-request lua.enqueue if { queue gt 0 }";
 
 /** The command that lists how many requests each backend has refused, or seen refused by another proxy. */
@@ -59,8 +70,8 @@ export const listPeerLimits = (directory: string): string[] => [
 export const PEER_OPTION = `maxconn ${PEER_FLOOR}`;
 
 /**
- * Returns the settings of a backend whose servers are the replicas on this machine. Without a health page that waits in the application's queue,
- * nothing tells that queue from long requests, and only the service's own limit applies.
+ * Returns the settings of a backend whose servers are the replicas on this machine. Without a health page that waits in
+ * the application's queue, nothing tells that queue from long requests, and only the service's own limit applies.
  */
 export function listReplicaLimits(service: ProxiedService, id: RouteId, directory: string): string[] {
   const { healthPath, healthHost = "localhost", maxConnections, isGrpc } = service;
@@ -75,7 +86,10 @@ export function listReplicaLimits(service: ProxiedService, id: RouteId, director
   return [watch, ENQUEUE, bound, ...REFUSAL_SETTINGS];
 }
 
-/** Settings of a backend that serves other proxies. A retry of a refusal would only add to the overload, so its status is final. See retries.ts. */
+/**
+ * Settings of a backend that serves other proxies. A retry of a refusal would only add to the overload, so its status
+ * is final. See retries.ts.
+ */
 export const listCallerSettings = ({ maxConnections }: ProxiedService, directory: string): string[] => [
   `http-response set-header ${QUEUE_HEADER} waiting if { queue gt 0 }` +
     (maxConnections === undefined ? ` { be_name,map(${directory}/${WATCHED_MAP}) -m str announced }` : ""),

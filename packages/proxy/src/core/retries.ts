@@ -15,9 +15,10 @@ export const IS_REPEATABLE =
   "{ method GET HEAD } !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream }";
 
 /**
- * A sample expression that sets `txn.attempt` to 1 for the first attempt and to 2 for a retry. HAProxy 2.6 has no fetch for its retry counter, and
- * 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant within one turn of the event loop. The first attempt
- * notes its own time, because the request may have waited in a queue.
+ * A sample expression that sets `txn.attempt` to 1 for the first attempt and to 2 for a retry. HAProxy 2.6 has no fetch
+ * for its retry counter, and 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant
+ * within one turn of the event loop. The first attempt notes its own time, because the request may have waited in a
+ * queue.
  */
 export const NOTE_ATTEMPT = [
   "date(0,us),set-var(txn.now)",

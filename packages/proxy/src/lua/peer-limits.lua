@@ -1,12 +1,14 @@
 -- Sets how many requests a backend may have open at each other proxy. See core/overload.ts.
 --
--- Each open request needs its own TLS connection, and a handshake costs as much as several requests. So connections that exist may always be used,
--- and only new ones are rationed: they may double at each tick, unless the machine is short of processor time or the other proxy has a queue.
+-- Each open request needs its own TLS connection, and a handshake costs as much as several requests. So connections
+-- that exist may always be used, and only new ones are rationed: they may double at each tick, unless the machine is
+-- short of processor time or the other proxy has a queue.
 
 local FLOOR = SETTINGS.peer_floor
 -- Number of connections that a server may gain in a tick, even if it has fewer than that.
 local GROWTH_MIN = 16
--- While the processor is short, handshakes may use this part of the time that the machine gets. One of them costs both proxies about `HANDSHAKE_MS`.
+-- While the processor is short, handshakes may use this part of the time that the machine gets. One of them costs both
+-- proxies about `HANDSHAKE_MS`.
 local HANDSHAKE_SHARE, HANDSHAKE_MS = 0.1, 3.4
 -- A handshake counts once if the requests take `duration_ms`, and more often if they are shorter.
 local PRICE = { duration_ms = 1000, min = 0.5, max = 10 }
@@ -16,7 +18,8 @@ local QUEUE_MS = 500
 -- The handshakes that all backends together may still make while the processor is short.
 local budget = { handshakes = 0, filled_ms = 0 }
 
--- Returns what a new connection costs of the budget. Short requests gain little from it, because they soon free a connection that exists.
+-- Returns what a new connection costs of the budget. Short requests gain little from it, because they soon free a
+-- connection that exists.
 local function choose_price(watch, now_ms)
   local duration_ms = math.min(now_ms - watch.empty_ms, watch.rate > 0 and watch.open / watch.rate or math.huge)
   return math.max(PRICE.min, math.min(PRICE.max, PRICE.duration_ms / duration_ms))
@@ -36,7 +39,8 @@ local function set_limit(peer, limit)
   peer.server:set_maxconn(tostring(peer.limit))
 end
 
--- Lowers the limit of a peer by one for each response that has reported a queue, and returns whether that report still holds.
+-- Lowers the limit of a peer by one for each response that has reported a queue, and returns whether that report still
+-- holds.
 local function follow_reports(peer, now_ms)
   if peer.reports > 0 then
     peer.limit = math.min(peer.limit, peer.stats.scur) - peer.reports
@@ -45,7 +49,8 @@ local function follow_reports(peer, now_ms)
   return math.abs(now_ms - peer.queue_ms) < QUEUE_MS
 end
 
--- Sets the limit of a peer to the connections that it has. It does not follow those that HAProxy 2.6 has opened beyond the limit, or it would rise at each tick.
+-- Sets the limit of a peer to the connections that it has. It does not follow those that HAProxy 2.6 has opened beyond
+-- the limit, or it would rise at each tick.
 local function reset_limit(peer)
   local stats = peer.stats
   local connections = stats.scur + (stats.idle_conn_cur or 0) + (stats.safe_conn_cur or 0)

@@ -1,24 +1,26 @@
 -- Decides for replica-limits.lua whether a replica has a queue inside it. See core/overload.ts.
 --
--- A slow probe is only a suspicion, because the health page itself may be slow. So the replica's window doubles in each *round*, and a queue is
--- *proven* when a larger window has not made the replica finish more requests. A round ends with the probe, or when the replica has worked off its
--- window, because the page may hang, and Node answers a new connection only after many used ones.
+-- A slow probe is only a suspicion, because the health page itself may be slow. So the replica's window doubles in each
+-- *round*, and a queue is *proven* when a larger window has not made the replica finish more requests. A round ends
+-- with the probe, or when the replica has worked off its window, because the page may hang, and Node answers a new
+-- connection only after many used ones.
 
--- By how much a probe must exceed its usual time to be late, and by how much on a machine that is short of processor time.
+-- By how much a probe must exceed its usual time to be late, and by how much on a machine that is short of processor
+-- time.
 local LATE_MS, STARVED_MS = 500, 200
 -- A doubled window has helped if the rate of the replica has risen by this factor.
 local GAIN_MIN = 1.3
 -- Requests have waited in the replica only if they took this many times as long as usual.
 local SLOWDOWN_MIN = 1.5
--- A first round proves a queue if its requests take `request_ms`. The replica must have kept the share `rate` of its rate, which it would not
--- if something that it waits for had become slow.
+-- A first round proves a queue if its requests take `request_ms`. The replica must have kept the share `rate` of its
+-- rate, which it would not if something that it waits for had become slow.
 local DANGER = { request_ms = 1000, rate = 0.4 }
 -- A round proves a queue if its requests take this long, and some of their clients have left.
 local LEAVING_MS = 2500
 -- While the probes stay late, a proof expires after this time.
 local PROOF_MS = 10000
--- A proof is refuted if the small window has passed less than the share `rate` of the requests that the large one would have, and those are at
--- least `requests`. The page's time then counts as its usual one for `for_ms`.
+-- A proof is refuted if the small window has passed less than the share `rate` of the requests that the large one would
+-- have, and those are at least `requests`. The page's time then counts as its usual one for `for_ms`.
 local REFUTATION = { rate = 0.35, requests = 8, for_ms = 30000 }
 
 -- What replica-limits.lua calls.
@@ -63,7 +65,8 @@ local function proves_queue(replica, rate, request_ms)
   return request_ms > DANGER.request_ms and rate >= DANGER.rate * replica.rate
 end
 
--- A replica with a queue does as much with the small window as before. If it does not, it waits for something else, and so does its health page.
+-- A replica with a queue does as much with the small window as before. If it does not, it waits for something else, and
+-- so does its health page.
 local function is_refuted(replica, now_ms)
   local proof = replica.proof
   if not proof.shrunk then return false end
@@ -82,7 +85,8 @@ end
 -- Returns whether a proof has lately been refuted, so that the slow health page counts as normal.
 function PROOFS.was_refuted(replica, now_ms) return math.abs(now_ms - replica.refuted_ms) < REFUTATION.for_ms end
 
--- Sets or clears `replica.proof`. A refutation also restores the window. `waiting` is the length of the backend's queue.
+-- Sets or clears `replica.proof`. A refutation also restores the window. `waiting` is the length of the backend's
+-- queue.
 function PROOFS.finish_round(replica, waiting, now_ms)
   local probe_ms = now_ms - replica.probe.sent_ms
   local delay_ms = probe_ms - replica.usual_ms

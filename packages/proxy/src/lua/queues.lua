@@ -1,23 +1,31 @@
--- Orders and bounds the queue of a watched backend, and defines the action `lua.enqueue` for the requests that must wait in it. See core/overload.ts.
+-- Orders and bounds the queue of a watched backend, and defines the action `lua.enqueue` for the requests that must
+-- wait in it. See core/overload.ts.
 
--- A growing queue is long if it holds the work of this time. Refusals need more patience, and so does a shortage of processor time, which usually comes from a deploy
--- and ends before a client leaves. A queue that does not grow comes from a fixed number of clients, such as a batch job, or from a pause that is over.
+-- A growing queue counts as long if working it off would take longer than `usual`. `patient` applies to refusals, and
+-- during a shortage of processor time, which usually comes from a deploy and ends before a client leaves. `not_growing`
+-- applies to a queue that does not grow, which comes from a fixed number of clients, such as a batch job, or from a
+-- pause that is over.
 local LONG_MS = { usual = 1000, patient = 4000, not_growing = 10000 }
--- A queue grows if its backend has gained this share of its requests, and at least `requests`, in both halves of the last ticks. One jump is no growth.
+-- A queue grows if its backend has gained this share of its requests, and at least `requests`, in both halves of the
+-- last ticks. One jump is no growth.
 -- Its order, unlike its refusals, also depends on growth within the last `memory_ms`.
 local GROWTH = { ticks = 30, share = 0.1, requests = 4, memory_ms = 3000 }
--- A backend that finishes nothing for this time is stalled. Refusals would not help it, so its queue counts as new when it moves again.
+-- A backend that finishes nothing for this time is stalled. Refusals would not help it, so its queue counts as new when
+-- it moves again.
 local STALL_MS = 1000
--- A queue is also long if its clients leave at this rate, compared with the rate of finished requests, and at least at `per_ms`.
+-- A queue is also long if its clients leave at this rate, compared with the rate of finished requests, and at least at
+-- `per_ms`.
 local LEAVING = { share = 0.1, per_ms = 0.001 }
 -- The length of a queue is not judged before it has existed for this time, which its rate needs to be known.
 local YOUNG_MS = 1000
 -- A long queue overflows at the age of `after_ms`, if it holds at least `requests`.
 local OVERFLOW = { after_ms = 3000, requests = 20 }
 -- A queue that has overflowed may hold only the work of `length_ms`, until it has stayed below that for `for_ms`.
--- After `max_ms` it must overflow again, because a fixed number of clients that retry at once would keep it full for ever.
+-- After `max_ms` it must overflow again, because a fixed number of clients that retry at once would keep it full for
+-- ever.
 local SHEDDING = { length_ms = 500, for_ms = 2000, max_ms = 10000 }
--- Requests that join a moving queue of this length are not logged. Most of their clients may leave, and the log lines would slow the rest down.
+-- Requests that join a moving queue of this length are not logged. Most of their clients may leave, and the log lines
+-- would slow the rest down.
 local CROWD = 100
 -- By frontend, the pause before the first request of a connection joins a queue. See `pause`.
 local PAUSE_MS = core.get_info().Version:match("^2%.") and { peers = 100, names = 4 } or {}
@@ -48,7 +56,8 @@ local function choose_patience_ms(watch, now_ms)
   return PROCESSOR.is_short and LONG_MS.patient or LONG_MS.usual
 end
 
--- A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then get a class of their own.
+-- A long queue is served newest first, because its oldest clients are the next to leave. The requests of each tick then
+-- get a class of their own.
 local function order_queue(watch, requests, now_ms)
   local is_stalled = now_ms - watch.moved_ms >= STALL_MS
   if watch.waiting == 0 then watch.empty_ms = now_ms end
@@ -72,7 +81,8 @@ local function bound_queue(watch, now_ms)
   watch.room = is_shedding and room or nil
 end
 
--- A full queue still admits a request for each one that has finished, because its old requests must not keep the new ones out.
+-- A full queue still admits a request for each one that has finished, because its old requests must not keep the new
+-- ones out.
 local function earn_credit(watch, finished)
   local earned = math.max(0, finished - (watch.credited or finished))
   watch.credit = math.min(watch.credit, watch.room or 0) + earned
@@ -131,8 +141,9 @@ local function admit(txn, watch)
   return true
 end
 
--- After it has switched a connection to HTTP, HAProxy 2.6 must read it once more before the request joins a queue, or it will not notice that the
--- client leaves. Such requests would later flood the replica. That read takes two turns, and has to wait for all pending TLS handshakes.
+-- After it has switched a connection to HTTP, HAProxy 2.6 must read it once more before the request joins a queue, or
+-- it will not notice that the client leaves. Such requests would later flood the replica. That read takes two turns,
+-- and has to wait for all pending TLS handshakes.
 local function pause(txn, queued_ms)
   local pause_ms, is_first = PAUSE_MS[txn.f:fe_name()], txn.f:http_first_req() == 1
   if not (pause_ms and is_first and txn.req:may_recv()) then return act.CONTINUE end

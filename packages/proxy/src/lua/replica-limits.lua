@@ -1,16 +1,19 @@
 -- Limits the requests in a replica, but only while they pile up inside it. See core/overload.ts.
 --
--- A request for the health page serves as a probe, because it waits in the application's queue like any other. When it is answered, the requests
--- that were sent before it have left that queue. Those of them that are still open, such as WebSockets, are *settled* and do not count. The limit is
--- the settled requests plus a *window* of new ones. The window starts with the requests that are open, and doubles until proofs.lua finds a queue.
+-- A request for the health page serves as a probe, because it waits in the application's queue like any other. When it
+-- is answered, the requests that were sent before it have left that queue. Those of them that are still open, such as
+-- WebSockets, are *settled* and do not count. The limit is the settled requests plus a *window* of new ones. The window
+-- starts with the requests that are open, and doubles until proofs.lua finds a queue.
 
 -- Once a queue is proven, the window holds the work of this time, but at least this many requests.
 local WINDOW_MS, WINDOW_MIN = 200, 2
 -- By how much a probe may exceed its usual time to be prompt.
 local PROMPT_MS = 50
--- A replica is silent if it has answered nothing for this many times the mean time of its requests, within these bounds.
+-- A replica is silent if it has answered nothing for this many times the mean time of its requests, within these
+-- bounds.
 local SILENCE = { times = 3, min_ms = 1000, max_ms = 5000 }
--- The intervals between the probes of a replica without a limit. The short one applies if its open requests have grown by half.
+-- The intervals between the probes of a replica without a limit. The short one applies if its open requests have grown
+-- by half.
 local PROBE_MS = { growing = 250, steady = 2000 }
 -- After a probe, the replica rests for this many times the page's usual time, but for `max_ms` at most.
 local REST = { times = 4, max_ms = 1000 }
@@ -77,7 +80,8 @@ local function is_silent(replica, now_ms)
   return now_ms - replica.heard_ms > math.min(SILENCE.max_ms, patience_ms)
 end
 
--- The open requests of a silent replica may be long polls, so they stop counting. Abandoned ones still count, because nothing shows that they have ended.
+-- The open requests of a silent replica may be long polls, so they stop counting. Abandoned ones still count, because
+-- nothing shows that they have ended.
 local function break_silence(replica, now_ms)
   replica.settled, replica.heard_ms = replica.stats.scur, now_ms
   if not replica.proof and count_abandoned(replica) == 0 then set_window(replica, 2 * replica.window) end
@@ -132,7 +136,8 @@ local function adjust_replica(replica, page, watch, now_ms)
   if needs_probe(replica, now_ms) then start_probe(replica, page, watch, now_ms) end
 end
 
--- Requests that wait in a backend are passed to a backup server only when one of its connections ends, or when its limit is set.
+-- Requests that wait in a backend are passed to a backup server only when one of its connections ends, or when its
+-- limit is set.
 local function wake_backups(name)
   for id, server in pairs(core.backends[name].servers) do
     if id:sub(1, 1) == "p" then server:set_maxconn("1000000") end

@@ -1,4 +1,5 @@
--- Measures a backend ten times a second while it is busy, and lets its queue and its limits follow. See core/overload.ts.
+-- Measures a backend ten times a second while it is busy, and lets its queue and its limits follow. See
+-- core/overload.ts.
 
 local TICK_MS = 100
 -- A watch ends after this time without a need for it.
@@ -18,7 +19,8 @@ function WATCHES.read_ms()
   return now.sec * 1000 + now.usec // 1000
 end
 
--- Updates `meter.rate`, the best recent number of finished requests per millisecond. The current rate falls with a limit, and would drag it down.
+-- Updates `meter.rate`, the best recent number of finished requests per millisecond. The current rate falls with a
+-- limit, and would drag it down.
 function WATCHES.measure_rate(meter, finished, now_ms)
   local elapsed_ms = now_ms - (meter.measured_ms or now_ms)
   if elapsed_ms >= RATE_MS then
@@ -29,7 +31,8 @@ function WATCHES.measure_rate(meter, finished, now_ms)
   meter.measured_ms, meter.finished = now_ms, finished
 end
 
--- Returns the slots of a backend by their names, without its backups. The other scripts keep their own state in these tables.
+-- Returns the slots of a backend by their names, without its backups. The other scripts keep their own state in these
+-- tables.
 local function create_slots(name)
   local slots = {}
   for id, server in pairs(core.backends[name].servers) do
@@ -38,7 +41,8 @@ local function create_slots(name)
   return slots
 end
 
--- Sets `stats` for the slots that are in use, and returns them. Most slots are empty, and reading them would be most of a tick's work.
+-- Sets `stats` for the slots that are in use, and returns them. Most slots are empty, and reading them would be most of
+-- a tick's work.
 local function read_slots(slots, now_ms)
   local used = {}
   for _, slot in pairs(slots) do
@@ -71,7 +75,8 @@ end
 local function step(watch, now_ms)
   local stats = core.backends[watch.name]:get_stats()
   local used = count_requests(watch, stats, now_ms)
-  -- The missing requests may be at a slot that has just been filled. They would count as finished now, and later as clients that have left.
+  -- The missing requests may be at a slot that has just been filled. They would count as finished now, and later as
+  -- clients that have left.
   if watch.waiting + watch.open < stats.scur then
     for _, slot in pairs(watch.slots) do slot.empty_ms = nil end
     used = count_requests(watch, stats, now_ms)
@@ -100,7 +105,8 @@ function WATCHES.announce(watch, is_announced)
   watch.is_announced = is_announced
 end
 
--- Starts to watch a backend. `limits.prepare` and `limits.release` are called for each slot at the start and the end, and `limits.adjust` at each tick.
+-- Starts to watch a backend. `limits.prepare` and `limits.release` are called for each slot at the start and the end,
+-- and `limits.adjust` at each tick.
 function WATCHES.start(name, limits)
   if WATCHES.running[name] then return end
   local now_ms = WATCHES.read_ms()

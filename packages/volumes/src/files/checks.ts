@@ -19,7 +19,9 @@ export function requireRenamable(volume: VolumeRef): void {
   );
 }
 
-/** @throws Error if another named volume is a link to the same directory, as after `cp -a` of a volume that is a link */
+/**
+ * @throws Error if another named volume is a link to the same directory, as after `cp -a` of a volume that is a link
+ */
 export async function requireNoTwin(volume: VolumeRef, directory = VOLUME_DIRECTORY): Promise<void> {
   const path = resolvePath(volume.path);
   for (const name of await listOptional(directory)) {

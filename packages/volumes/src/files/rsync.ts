@@ -42,7 +42,8 @@ export interface Destination {
 
 /** Copies a volume that is in use. {@link copyChanges} corrects whatever this pass gets wrong. */
 export async function preCopy(view: View, to: Destination, listing: Listing, signal: AbortSignal): Promise<void> {
-  // A mapped page sets the ctime only when it goes from clean to dirty, so no page may stay dirty from before the listing.
+  // A mapped page sets the ctime only when it goes from clean to dirty, so no page may stay dirty from before the
+  // listing.
   const sync = ["sync", "--file-system", "--", ...view.mounts] as const;
   await runTool(view.remote?.wrap(sync) ?? sync, signal);
   // With --sparse, rsync writes in small pieces, which is much slower.

@@ -1,4 +1,5 @@
-// What `osctl disks keep` and `osctl install --recover` conclude from the rule that chooses between the halves of a mirror.
+// What `osctl disks keep` and `osctl install --recover` conclude from the rule that chooses between the halves of a
+// mirror.
 import { chooseHalves, findHighestEpoch, type MirrorMember } from "@keelson/boot/core";
 import { InstallError } from "../../core/errors.ts";
 
@@ -7,8 +8,8 @@ const EPOCHS_BEGIN_MS = 1_767_225_600_000;
 const CLOCK_EPOCH_MAX = 2_000_000_000;
 
 /**
- * Returns the epoch for a decision of the operator. An absent disk may have a higher one than any that is known, from an
- * earlier decision. So the epoch also follows the clock, which lets the last decision win.
+ * Returns the epoch for a decision of the operator. An absent disk may have a higher one than any that is known, from
+ * an earlier decision. So the epoch also follows the clock, which lets the last decision win.
  */
 export function nextEpoch(highest: number, nowMs: number): number {
   const seconds = Math.floor((nowMs - EPOCHS_BEGIN_MS) / 1_000);

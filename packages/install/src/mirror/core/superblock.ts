@@ -7,7 +7,9 @@ export interface Superblock extends Pick<MirrorMember, "isComplete" | "events" |
   readonly hasBadBlocks: boolean;
 }
 
-/** Parses the output of `mdadm --examine`. Returns undefined unless it describes a member of the array with this UUID. */
+/**
+ * Parses the output of `mdadm --examine`. Returns undefined unless it describes a member of the array with this UUID.
+ */
 export function parseSuperblock(text: string, uuid: string): Superblock | undefined {
   const lines = text.matchAll(/^ *(\S.*?) : (.*)$/gm);
   const fields = new Map(Array.from(lines, ([, name, value]) => [name, value]));

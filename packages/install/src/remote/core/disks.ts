@@ -60,7 +60,9 @@ function propose(disks: readonly ServerDisk[], excluded: readonly ServerDisk[]):
   );
 }
 
-/** @throws {InstallError} if one of these disks could start instead of the new system, or would lose a part of its array */
+/**
+ * @throws {InstallError} if one of these disks could start instead of the new system, or would lose a part of its array
+ */
 function checkUnnamed(
   unnamed: readonly ServerDisk[],
   written: readonly ServerDisk[],

@@ -24,7 +24,10 @@ export interface Return {
   readonly butane: string;
 }
 
-/** Explains why a server has returned to its old system. A live system with wrong network settings waits for its whole time. */
+/**
+ * Explains why a server has returned to its old system. With wrong network settings, the live system reboots only after
+ * `waitMs`, so an earlier return has another cause.
+ */
 export function explainReturn({ afterMs, waitMs, wasReached, network, butane }: Return): string {
   const look = "Watch the server's console in your provider's control panel while you repeat the command";
   if (wasReached) return `The live system was reached, but then it crashed or lost its connection. ${look}`;

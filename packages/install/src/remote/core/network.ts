@@ -127,7 +127,10 @@ function listLeftOut(running: Running, kept: readonly Link[], paths: readonly Pa
 const usesOneOf = ({ dev }: Pick<Route, "dev">, names: readonly string[]): boolean =>
   dev !== undefined && names.includes(dev);
 
-/** The image uses DHCP on all other cards. They keep their gateways, so that a server with a replaced card can be reached. */
+/**
+ * The image uses DHCP on all other cards. They keep their gateways, so that a server with a replaced card can be
+ * reached.
+ */
 const formatSpareCards = (
   metric: number,
 ): string => `# Cards that the old system did not use must not take the default route.

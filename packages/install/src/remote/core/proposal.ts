@@ -40,7 +40,9 @@ export function proposeDisks(disks: readonly ServerDisk[], excluded: readonly Se
   return rescueDoubt === undefined ? { disks: chosen } : { doubt: rescueDoubt };
 }
 
-/** Returns the disks of the running system. In a rescue system that runs from memory, those of the first bootable one. */
+/**
+ * Returns the disks of the running system. In a rescue system that runs from memory, those of the first bootable one.
+ */
 function findOldSystem(disks: readonly ServerDisk[]): ServerDisk[] {
   const running = disks.filter(({ hasRoot }) => hasRoot);
   const found = running.length > 0 ? running : disks.filter(({ isBootable }) => isBootable).slice(0, 1);
@@ -71,8 +73,8 @@ function findDoubt(old: readonly ServerDisk[], others: readonly ServerDisk[]): s
 }
 
 /**
- * Nothing on a disk shows whether it is the temporary one of a rescue system. The server's own disk need not be bootable
- * or larger, so the only sign is that the running system leaves it unused.
+ * Nothing on a disk shows whether it is the temporary one of a rescue system. The server's own disk need not be
+ * bootable or larger, so the only sign is that the running system leaves it unused.
  */
 function findRescueDoubt(chosen: readonly ServerDisk[], disks: readonly ServerDisk[]): string | undefined {
   const running = chosen.filter(({ hasRoot }) => hasRoot);

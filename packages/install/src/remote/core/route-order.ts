@@ -1,8 +1,8 @@
 import type { Route } from "./survey.ts";
 
 /**
- * Returns routes that win in the same order, whichever is added first. Of two routes with one destination and one metric,
- * the kernel uses the one that it lists first, but systemd-networkd adds them in any order.
+ * Returns routes that win in the same order, whichever is added first. Of two routes with one destination and one
+ * metric, the kernel uses the one that it lists first, but systemd-networkd adds them in any order.
  */
 export function orderByMetrics(routes: readonly Route[]): Route[] {
   const lastMetrics = new Map<string, number>();

@@ -139,7 +139,10 @@ function describeVolume({ name, fstype, label, mountpoint, lastMount, size, fsus
   return `${name} (${facts.filter(Boolean).join(", ")})`;
 }
 
-/** Returns the path that a disk has in another system on the same server. @throws {InstallError} unless exactly one disk fits */
+/**
+ * Returns the path that a disk has in another system on the same server.
+ * @throws {InstallError} unless exactly one disk fits
+ */
 export function findAgain({ description, bytes, marks }: DiskIdentity, hardware: Hardware): string {
   const disks = disksOf(hardware);
   const alike = disks.filter((disk) => disk.bytes === bytes);
