@@ -128,7 +128,7 @@ function backendsOfRoute(service: ProxiedService, route: Route, directory: strin
   const limits = listReplicaLimits(service, route.id, directory);
   const choose = (kind: "to" | "get") =>
     service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
-  return [
+  const backends: Backend[] = [
     // First, so that a replica accepts traffic before it gets any.
     {
       name: `open-${own}`,
@@ -151,19 +151,15 @@ function backendsOfRoute(service: ProxiedService, route: Route, directory: strin
       settings: [...entry, ...pacing, ...choose("to")],
       servers: peers("to", route.id === "all" ? "port" : "zero", limit),
     },
-    ...(isHttp(route.id)
-      ? [
-          {
-            name: `get-${own}`,
-            settings: [...entry, ...pacing, ...retries, ...choose("get")],
-            servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION} ${limit}`),
-          },
-        ]
-      : []),
-    ...(isHttp(route.id) && mayHopLocally(service)
-      ? [defineLocalHop(service, route, directory, [...entry, ...limits])]
-      : []),
   ];
+  if (!isHttp(route.id)) return backends;
+  backends.push({
+    name: `get-${own}`,
+    settings: [...entry, ...pacing, ...retries, ...choose("get")],
+    servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION} ${limit}`),
+  });
+  if (mayHopLocally(service)) backends.push(defineLocalHop(service, route, directory, [...entry, ...limits]));
+  return backends;
 }
 
 function defineLocalHop(service: ProxiedService, route: Route, directory: string, mode: readonly string[]): Backend {
