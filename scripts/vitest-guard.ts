@@ -1,5 +1,6 @@
 // Quick tests of many files share one process (vitest.config.ts). This hook fails a file that changes the state of the process, because
 // tests of other files could depend on the change.
+import { readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, vi } from "vitest";
 
@@ -27,6 +28,13 @@ function stateOfProcess(): Record<string, unknown> {
     "names in globalThis": Object.getOwnPropertyNames(globalThis).toSorted(),
     "fake functions": REPLACEABLE.map(([where, ...names]) => names.map((name): unknown => Reflect.get(where, name))),
   };
+}
+
+// A mock does not reach the modules that an earlier file has loaded, and must not reach those of the next one.
+const { testPath } = expect.getState();
+if (testPath !== undefined && /^vi\.mock\(/m.test(readFileSync(testPath, "utf8"))) {
+  vi.resetModules();
+  afterAll(() => void vi.resetModules());
 }
 
 let before: Record<string, unknown> = {};
