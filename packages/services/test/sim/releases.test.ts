@@ -1,5 +1,5 @@
 // Releases, deployments and rollbacks, through the real handlers and controllers.
-import { expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { listDeployments } from "../../src/core/catalog.ts";
 import { planDeploy } from "../../src/releases/core/commands/deploy.ts";
 import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
@@ -293,6 +293,25 @@ it("asks before it rolls back to code that has missed two migrations without rep
   await finish(user.call("scale", { replicas: 0 }, "shop-web"));
   for (const version of [2, 3]) await finish(user.deploy(file(version)));
   await expect(rollBack(1)).rejects.toThrow("add --force");
+});
+
+describe("a volume that has passed to another program", () => {
+  const store = (name: string): FileService => ({ name, version: 1, image: `${name}:1`, mounts: { "/data": "rows" } });
+
+  it.for([false, true])("has one writer after a rollback, with a stop in between: %s", async (isStopped) => {
+    const { user, finish, read, rollBack } = await start([store("redis")]);
+    await finish(user.deploy([{ ...store("valkey"), version: 2 }], { isPruning: true }));
+    if (isStopped) await finish(user.call("stopProject", {}, PROJECT));
+    await rollBack();
+    expect([read("redis")?.phase, read("valkey")]).toEqual(["deployed", undefined]);
+  });
+
+  it("needs --prune even if the first service is stopped", async () => {
+    const { sim, user } = await start([store("redis")]);
+    await user.call("stopProject", {}, PROJECT);
+    await sim.fleet.run(10_000);
+    await expect(user.deploy([store("valkey")])).rejects.toThrow(/shop-redis has no replicas, but still uses.*--prune/);
+  });
 });
 
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {

@@ -163,13 +163,14 @@ function checkWriters(
       "",
       `${unborn.join(", ")} is about to start on a volume, but is no longer in the Compose file. If you have renamed it, add --prune. Otherwise wait until its deploy has ended`,
     );
-  const displaced = findRivals(view, proposal).flatMap(({ name, path, isTwin }) => {
+  const rivals = proposal.settings.replicas === 0 ? [] : findRivals(view, proposal);
+  const displaced = rivals.flatMap(({ name, path, isIdle, isTwin }) => {
     const isDestroyed = view.get("service", name)?.phase === "destroying";
     if (isDestroyed || (orphans.includes(name) && isPruning)) {
       requireFeature(view, "volumeTransfer", `handing the volume ${path} from ${name} to ${proposal.name}`);
       return isDestroyed ? [] : name;
     }
-    const running = `${name} already runs on the volume ${path}`;
+    const running = `${name} ${isIdle ? "has no replicas, but still uses" : "already runs on"} the volume ${path}`;
     if (orphans.includes(name))
       throw refusal(
         proposal,

@@ -4,6 +4,7 @@ import { SERVICE_SUBNETS, serviceAddress } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { crc32 } from "@keelson/types";
+import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
@@ -64,9 +65,13 @@ export function listReplaced(
 ): ServiceRecord[] {
   const members = listMembers(view, returning.runtime.project);
   const added = members.filter(({ name }) => !peers.some((peer) => peer.name === name));
-  const twins = findRivals(view, returning).filter(({ isTwin }) => isTwin);
-  const isTwin = (other: ServiceRecord) => twins.some(({ name }) => name === other.name);
-  return added.filter((other) => isTwin(other) || listContested(view, other, returning).length > 0);
+  const releases = listStoredReleases(view, returning.runtime.project);
+  // Services that have been part of one release share their volume on purpose.
+  const hasShared = (name: string) =>
+    releases.some(({ services }) => Object.hasOwn(services, name) && Object.hasOwn(services, returning.name));
+  const rivals = findRivals(view, returning).filter((one) => one.isTwin || (one.isLocal && !hasShared(one.name)));
+  const isRival = (other: ServiceRecord) => rivals.some(({ name }) => name === other.name);
+  return added.filter((other) => isRival(other) || listContested(view, other, returning).length > 0);
 }
 
 export function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {

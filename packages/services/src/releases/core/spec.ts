@@ -5,6 +5,7 @@ import { FLEET_SECTION, hashOptions } from "@keelson/unit";
 import { type Proposal, requirementsOf } from "../../core/proposal.ts";
 import { listPublished } from "../../core/published-ports.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
+import { listLocalWrites } from "../../data/core/writers.ts";
 
 type UnitFile = Pick<Proposal, "options"> & { readonly runtime?: Runtime };
 
@@ -23,11 +24,13 @@ export function specOf(proposal: Proposal, revision: number): Spec {
   const { volumes, machineMetadata, reserve, ports } = requirementsOf(proposal);
   const isChecked = proposal.container?.hasHealthCheck === true || runtime.healthPath !== undefined;
   const metadata = Object.fromEntries([...machineMetadata].map(([key, values]) => [key, [...values]]));
+  const writes = listLocalWrites(proposal);
   return {
     revision,
     runtime,
     settings,
     hasVolumes: volumes !== undefined,
+    writes: writes.length === 0 ? undefined : writes,
     hasHealthCheck: (runtime.compose !== undefined && isChecked) || undefined,
     reserve,
     noSurge: whyNoSurge(proposal),
