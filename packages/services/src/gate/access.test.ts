@@ -92,9 +92,15 @@ it("keeps the password of a path whose host a deploy of another service gives up
 
 it("lifts a restriction when the deploy that has asked for that completes", () => {
   const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
-  cluster.deploy(define("web", "a", 2));
+  cluster.deploy([define("web", "a", 2), define("api", "a/api")]);
   expect(listUsers(cluster, "a/api")).toBe("ann");
   expect(listUsers(cluster.end("web", "complete"), "a/api")).toBe("everybody");
+});
+
+it("does not lift the inherited password of a service that a deploy leaves out", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
+  cluster.run(define("web", "a", 2));
+  expect([listUsers(cluster, "a"), listUsers(cluster, "a/api")]).toEqual(["everybody", "ann"]);
 });
 
 it("does not let a restore finish a deploy that was about to lift a restriction", () => {

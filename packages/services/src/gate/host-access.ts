@@ -100,9 +100,10 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
   }
 }
 
-/** Returns the services outside of a deploy that inherit a list from a host or a path which the deploy gives up. */
+/** Returns the services outside of a deploy that inherit a list which the deploy gives up, alone or with its host. */
 function listLeftBehind(next: NextState, before: Ingress, after: readonly HostRule[]): ServiceRecord[] {
-  const gone = before.wanted.filter((rule) => !after.some((one) => isSamePlace(one, rule)));
+  const gone = before.wanted.filter((rule) => !after.some((one) => isSamePlace(one, rule) && hasListsOf(one, rule)));
+  if (gone.length === 0) return [];
   const losesGuard = (rule: HostRule) =>
     ACCESS_KINDS.some((kind) => gone.some((one) => one === findGuard(before.wanted, rule, kind)));
   const isDeployed = (name: string) => next.consent.together?.some((one) => one.name === name) === true;
@@ -110,7 +111,11 @@ function listLeftBehind(next: NextState, before: Ingress, after: readonly HostRu
   return names.map((name) => next.get(name));
 }
 
-/** A deploy has not asked to admit anybody to a service that it is going to prune, or leaves behind on a host. */
+/** Reports whether a rule has each kind of list that an earlier one has. */
+const hasListsOf = (rule: HostRule, earlier: HostRule): boolean =>
+  ACCESS_KINDS.every((kind) => rule[kind] !== undefined || earlier[kind] === undefined);
+
+/** A deploy has not asked to admit anybody to a service that it is going to prune, or that it leaves out. */
 function keepOrphansRestricted(next: NextState, before: Ingress): void {
   const after = listWantedRules(next.list());
   for (const orphan of new Set([...next.listOrphans(), ...listLeftBehind(next, before, after)])) {
