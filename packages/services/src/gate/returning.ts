@@ -38,8 +38,17 @@ export function listSuccessors(view: ServiceView, service: Service, peers: Peers
   const isLater = ({ name, wanted }: ServiceRecord) => !wanted.runtime.isJob && !peers.some((one) => one.name === name);
   const heirs = listHeirs(view, service);
   const members = listMembers(view, service.runtime.project);
-  const successors = members.filter((record) => isLater(record) || heirs.includes(record.name));
+  const isHeir = ({ name }: ServiceRecord) => heirs.includes(name);
+  const isKnown = haveAllHosts(view, members.filter(isHeir), service);
+  const successors = members.filter((record) => isHeir(record) || (!isKnown && isLater(record)));
   return successors.map((record) => readExposure(view, record, rules));
+}
+
+/** If its heirs have all the hosts of a service, then no other service has continued it under a new host name. */
+function haveAllHosts(view: ServiceView, heirs: readonly ServiceRecord[], { name, runtime }: Service): boolean {
+  const { hosts = [] } = recallExposure(view, runtime.project, name) ?? {};
+  const inherited = heirs.flatMap(({ wanted }) => wanted.settings.hosts);
+  return hosts.length > 0 && hosts.every((place) => inherited.some((one) => isSamePlace(one, place)));
 }
 
 /** Returns the services that have had a host or a port of a service since that has gone, as after a merge. */

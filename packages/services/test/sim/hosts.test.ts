@@ -183,3 +183,19 @@ it.for(["shop-web", "shop-proxy"])("shows the page of %s while a deploy moves it
   await user.settle();
   expect(visit("shop.test")).toBe("the maintenance page");
 });
+
+it("does not put a renamed site behind the password of an unrelated service", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("app", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [WWW], logins: [ANN] }));
+  await rollBack();
+  expect([visit("shop.test"), visit("www.test")]).toEqual(["shop-web for all", "shop-admin for ann"]);
+});
+
+it("does not put a moved site behind the password of the service that has got its old host", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("web", 2, { hosts: [WWW] }), define("staging", 1, { hosts: [SHOP], logins: [ANN] }));
+  await rollBack();
+  expect([visit("www.test"), visit("shop.test")]).toEqual(["shop-web for all", "shop-staging for ann"]);
+});

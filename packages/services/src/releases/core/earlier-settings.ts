@@ -145,7 +145,9 @@ function copyInherited(then: Settings, routed: Settings, others: readonly HostRu
   const own = buildRules("", then);
   const copy = (kind: AccessKind) =>
     listServed(then).flatMap((place) => {
-      const guard = findGuard([...own, ...others], place, kind);
+      // A service that has taken this very place was never above it.
+      const above = others.filter((rule) => !isSamePlace(rule, place));
+      const guard = findGuard([...own, ...above], place, kind);
       if (guard === undefined || own.includes(guard)) return [];
       const open = listNewWays(then, routed, place).filter((way) => findGuard(others, way, kind) === undefined);
       return open.map((scope) => ({ scope, guard }));
