@@ -27,6 +27,34 @@ describe("a recovery", () => {
     expect(now() - (copy.view.get("restore", "shop")?.atMs ?? 0)).toBeLessThan(2 * MINUTE_MS);
   });
 
+  it("does not bring back the data that a restore has just given up", async () => {
+    const { shop, sim, pass } = await start({});
+    const [first] = sim.volume("shop_db").backups;
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect(sim.volume("shop_db").backups.at(-1)?.id).not.toBe(first?.id);
+    await shop.restore({ volume: "shop_db", backup: first?.id });
+    await pass(5);
+    expect((await recover(shop)).plan).toMatch(new RegExp(`shop_db returns to .*the backup ${first?.id}`));
+  });
+
+  it.each([
+    ["says that it keeps the data that its server still has", false],
+    ["replaces that data if it is to return to an earlier time", true],
+  ])("%s", async (_, hasTime) => {
+    const { sim: original, now } = await start({});
+    const atMs = hasTime ? now() : undefined;
+    const [home] = [...original.view.all("volume").values()].filter(({ machineId }) => machineId === "m1");
+    assert(home !== undefined);
+    const { sim } = await recoverElsewhere(original, () => {}, { atMs, reusesServer: true });
+    onTestFinished(() => sim[Symbol.asyncDispose]());
+    await sim.fleet.run(2 * MINUTE_MS);
+    const { end } = sim.view.get("restore", "shop") ?? {};
+    expect(end?.isSuccess).toBe(true);
+    expect(end?.message.includes("was still there")).toBe(!hasTime);
+    expect(sim.view.get("volume", home.id)?.oldCopies).toHaveLength(hasTime ? 1 : 0);
+  });
+
   it("gives a database the secret that it had when its data was backed up", async () => {
     const { shop, sim, operator, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;

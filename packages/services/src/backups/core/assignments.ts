@@ -138,7 +138,9 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
       operation.kind === "move"
         ? volumes.map((one) => findSize(view, one) ?? 0)
         : restores.map(({ backup }) => backup.sizeBytes);
-    const isInPlace = operation.cause === "user" && volumes[0]?.machineId === targetId;
+    // Whoever recovers a cluster to an earlier time does not want the data that has survived on its machines.
+    const isRequested = operation.cause === "user" || operation.request.atMs !== undefined;
+    const isInPlace = isRequested && volumes[0]?.machineId === targetId;
     const sizeBytes = sizes.reduce((sum, size) => sum + size, 0);
     return [
       [

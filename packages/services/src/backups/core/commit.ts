@@ -91,6 +91,9 @@ function findEndOfHistoryMs({ plan }: OperationRecord, volume: VolumeRecord): nu
   // A log that starts empty has the history of its data.
   const restored = fromOwnBackups.find((one) => one.volume === volume.id) ?? fromOwnBackups[0];
   if (restored?.backup.stamp === undefined) return undefined;
+  // Without a log, the later backups of the same history have only what the restore gives up.
+  const hasLog = plan?.empty !== undefined || fromOwnBackups.some(({ replay }) => replay !== undefined);
+  if (!hasLog && restored.volume === volume.id) return restored.backup.atMs;
   const { lineage } = restored.backup.stamp;
   const last = volume.backups.findLast(({ stamp }) => stamp?.lineage === lineage);
   return (last ?? restored.backup).atMs;

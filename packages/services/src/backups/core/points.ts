@@ -13,6 +13,7 @@ import {
   findLastBackup,
   findUnsavedRestoreMs,
   isConsistent,
+  isGivenUp,
   limitReplay,
   listCandidates,
   type Moment,
@@ -148,9 +149,11 @@ function buildPoint(
   const selections = [...moment.selections];
   const unmatched: VolumeRecord[] = [];
   const isOwn = (one: VolumeRecord | undefined) => moment.selections.some((own) => own.volume.id === one?.id);
+  // An anchor that a restore has given up belongs with the backups that the other volumes had in its own time.
+  const doneMs = isGivenUp(volume, anchor, query.atMs) ? (anchor.doneMs ?? anchor.atMs) : query.atMs;
   for (const part of listParts(view, release).filter(({ log, data }) => ![log, ...data].some(isOwn))) {
     const restoredMs = findUnsavedRestoreMs(part.data[0], moment.atMs, query.isAvailable);
-    const ofPart = { atMs: restoredMs ?? reachMs, doneMs: query.atMs, isAvailable: query.isAvailable };
+    const ofPart = { atMs: restoredMs ?? reachMs, doneMs, isAvailable: query.isAvailable };
     const matched = chooseMatching(view, part, release, ofPart);
     selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
     // Otherwise restored data would be mixed with data from before that restore.

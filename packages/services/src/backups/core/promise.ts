@@ -52,10 +52,11 @@ export function measureLag(situation: Situation, volume: VolumeRecord): Lag | un
     };
   const untilMs = findRecoverableMs(view, volume);
   const log = findLoggedSet(view, volume)?.log;
-  const configuredMs = findLocation(view)?.createdMs ?? 0;
+  // Restored data is as old as its backup, and a new location has no backups yet.
+  const renewedMs = Math.max(findLocation(view)?.createdMs ?? 0, replaced?.atMs ?? 0);
   const dueMs =
     log === undefined
-      ? Math.max(findDueMs(situation, volume, untilMs) ?? Infinity, configuredMs) + GRACE_MS
+      ? Math.max(findDueMs(situation, volume, untilMs) ?? Infinity, renewedMs) + GRACE_MS
       : (untilMs ?? 0) + LOG_PROMISE_MS;
   if (nowMs <= dueMs) return undefined;
   const state =
@@ -63,7 +64,7 @@ export function measureLag(situation: Situation, volume: VolumeRecord): Lag | un
       ? "a recovery could not bring it back yet"
       : `it is recoverable only up to ${formatInstant(untilMs)} (${formatAge(nowMs - untilMs)} ago)`;
   if (log === undefined) return { message: `${state} (to try now: fleetctl backup run)`, isExcused: false };
-  const beganMs = Math.max(scheduledMs, configuredMs, log.loggedMs ?? nowMs, replaced?.atMs ?? 0);
+  const beganMs = Math.max(scheduledMs, renewedMs, log.loggedMs ?? nowMs);
   return {
     message: `${state}, because ${explainLogLag(situation, volume, log)} (see: fleetctl volume operations)`,
     isExcused: nowMs <= beganMs + LOG_PROMISE_MS,

@@ -105,6 +105,14 @@ function findStrandedUnit(view: ServiceView, volume: VolumeRecord): string | und
   return units.find((unit) => view.fleet.pin(unit) !== undefined);
 }
 
+/** A machine that has survived has newer data than any backup. That is wanted, unless the operator has named a time. */
+function keepsOwnData(view: ServiceView, { machineId, path, incoming, backups }: VolumeRecord): boolean {
+  const atMs = view.single("backup")?.recovery?.atMs;
+  if (atMs !== undefined && backups.some((backup) => backup.atMs <= atMs)) return false;
+  const present = view.get("volumes", machineId)?.inventory?.volumes ?? [];
+  return isOnline(view, machineId) && incoming === undefined && present.some((one) => one.path === path);
+}
+
 /** Starts the restore of the next lost volume. They run one after another, since each one changes where the others fit. */
 export function recoverVolumes(situation: Situation, change: Transaction): void {
   const { view, nowMs } = situation;
@@ -113,16 +121,9 @@ export function recoverVolumes(situation: Situation, change: Transaction): void 
   const volumes = [...view.all("volume").values()];
   const isClient = (volume: VolumeRecord) => Number(isWaitingClient(view, volume));
   for (const volume of volumes.sort((a, b) => isClient(a) - isClient(b))) {
-    const { id, machineId, path, isLost, incoming, failures } = volume;
+    const { id, isLost, failures } = volume;
     if ((!isLost && !isAwaited(view, volume)) || open.some(({ volumes }) => volumes.includes(id))) continue;
-    // The machine has survived, and its data is newer than any backup.
-    if (
-      isLost &&
-      isOnline(view, machineId) &&
-      !incoming &&
-      view.get("volumes", machineId)?.inventory?.volumes.some((one) => one.path === path)
-    )
-      return change.updateVolumes([id], () => ({ isLost: undefined }));
+    if (isLost && keepsOwnData(view, volume)) return change.updateVolumes([id], () => ({ isLost: undefined }));
     const stranded = findStrandedUnit(view, volume);
     if (stranded !== undefined) return change.unpin(stranded);
     if (!isAwaited(view, volume) || (failures.recovery && Math.abs(nowMs - failures.recovery.atMs) < RETRY_MS))
