@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { createServer, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { listenOnSocket } from "@keelson/host/socket";
@@ -42,7 +42,8 @@ export async function receiveStep({ volume, step }: Receipt, work: Work): Promis
 /** Runs an rsync daemon for one connection. It is confined to `directory` by a chroot, and lets nobody read. */
 async function runDaemon(directory: string, { runtimeDirectory, signal, report }: Work): Promise<void> {
   const config = join(runtimeDirectory, "rsyncd.conf");
-  // The path is a variable, since the file has no way to quote it. The sender receives all errors, so no log is needed.
+  const log = join(runtimeDirectory, "rsyncd.log");
+  // The path is a variable, since the file has no way to quote it.
   const settings = [
     "path = %INCOMING%",
     "use chroot = yes",
@@ -53,7 +54,8 @@ async function runDaemon(directory: string, { runtimeDirectory, signal, report }
     "read only = no",
     "write only = yes",
   ];
-  await writeFile(config, ["log file = /dev/null", "reverse lookup = no", "[incoming]", ...settings, ""].join("\n"));
+  await writeFile(config, [`log file = ${log}`, "reverse lookup = no", "[incoming]", ...settings, ""].join("\n"));
+  await writeFile(log, "");
   using stack = new DisposableStack();
   const server = stack.adopt(createServer({ pauseOnConnect: true }), (one) => one.close());
   await listenOnSocket(server, join(runtimeDirectory, RSYNC_SOCKET));
@@ -68,4 +70,7 @@ async function runDaemon(directory: string, { runtimeDirectory, signal, report }
   });
   socket.destroy();
   await once(daemon, "close");
+  // The sender gets rsync's other errors. After a failed write, the connection may close before the reason arrives.
+  const [reason] = /No space left on device|Disk quota exceeded/.exec(await readFile(log, "utf8")) ?? [];
+  if (reason !== undefined) throw new Error(reason);
 }
