@@ -39,7 +39,7 @@ export function withRemoteOptions(command: Command): Command {
     ),
     new Option(
       "--from <place>",
-      "directory or URL of a release, or of the files of osctl image --format pxe (default: the release of the client package)",
+      "directory or URL of a download site, or of the files of osctl image --format pxe (default: the site of the client package)",
     ),
     new Option(
       "--flavor <name>",

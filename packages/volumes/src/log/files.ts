@@ -1,4 +1,4 @@
-// The files of a log volume. docs/reference/backups.md describes what a service may rely on.
+// The files of a log volume. docs/internals/restore-points.md describes what a service may rely on.
 import { hash } from "node:crypto";
 import { mkdtemp, realpath } from "node:fs/promises";
 import { join } from "node:path";
