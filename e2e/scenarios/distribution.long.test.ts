@@ -124,7 +124,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
         ${blockWith("fleetctl login ann.token", "start/client")}
         mkdir site; echo "from ${user}" >site/index.html
         echo '${JSON.stringify(compose)}' >compose.yaml
-        ${blockWith("fleetctl list-services", "start/client")}
+        ${blockWith("fleetctl ps", "start/client")}
         echo s3cret | fleetctl secret set ${user}
         osctl support-bundle -n m2
         osctl exec -n m2 -- cat /etc/os-release

@@ -39,7 +39,7 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
 
   it("answers through its proxy, and its worker works", async () => {
     await cluster.write(COMPOSE_GUIDE_FILES);
-    expect(await site.sh(block("--dry-run"))).toMatch(/shop-migrate: revision 1 has run on m1.*^shop-web\s+2\/2/ms);
+    expect(await site.sh(block("--dry-run"))).toMatch(/shop-migrate: revision 1 has run on m1.*^shop-web@2 .*ready/ms);
     expect(await curl("first -d x")).toMatch(/^1 red /);
     await site.eventually("fleetctl exec shop-db -- psql shop -Atc 'SELECT id FROM posts WHERE sent' | grep /first");
     // grep's exit status would hide a match if a file vanished meanwhile.
@@ -59,7 +59,7 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
 
   it("keeps its data through the next deploy, and through destroy", async () => {
     await site.sh("sed -i 's/psots ADD/posts ADD IF NOT EXISTS/' schema.sql");
-    expect(await site.sh(block("RELEASE=2"))).toMatch(/shop-db@1 \| .*ready to accept.*\nALTER TABLE\n$/s);
+    expect(await site.sh(block("RELEASE=2"))).toMatch(/^db@1 +\| .*ready to accept.*\nALTER TABLE\n$/ms);
     expect(await curl()).toMatch(/^2 red /);
     await site.sh(block("createdb"));
     await site.sh("fleetctl destroy compose.yaml; fleetctl deploy compose.yaml");
