@@ -97,6 +97,14 @@ it("lifts a restriction when the deploy that has asked for that completes", () =
   expect(listUsers(cluster.end("web", "complete"), "a/api")).toBe("everybody");
 });
 
+it.each([
+  ["a wider list", "a:ann,bob"],
+  ["a path without a password", "a:ann a/api:off"],
+])("does not pass %s on to a service that a deploy leaves out", (_, later) => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("admin", "a/api/admin"));
+  expect(listUsers(cluster.run(define("web", later, 2)), "a/api/admin")).toBe("ann");
+});
+
 it("does not lift the inherited password of a service that a deploy leaves out", () => {
   const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
   cluster.run(define("web", "a", 2));
@@ -273,6 +281,8 @@ it.each([
   ["a a/admin:ann", "a", ["a/admin BECOMES PUBLIC: it no longer asks for a password"]],
   ["old:ann", "new", ["new BECOMES PUBLIC: it no longer asks for a password"]],
   ["a:ann a/admin:bob", "a:ann", []],
+  ["a:10.0.0.1", "a:0.0.0.0/0", ["a BECOMES PUBLIC: it is no longer limited to certain addresses"]],
+  ["*.a *.a/admin:ann", "*.a *.a/admin:ann x.a", ["x.a/admin BECOMES PUBLIC: it no longer asks for a password"]],
   ["a:ann", "", []],
 ])("warns about a deploy from %j to %j", (before, after, expected) => {
   expect(warnAboutAccess(buildRules("web", parse(before)), buildRules("web", parse(after)), ["web"])).toEqual(expected);

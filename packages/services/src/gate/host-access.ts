@@ -100,25 +100,17 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
   }
 }
 
-/** Returns the services outside of a deploy that inherit a list which the deploy gives up, alone or with its host. */
-function listLeftBehind(next: NextState, before: Ingress, after: readonly HostRule[]): ServiceRecord[] {
-  const gone = before.wanted.filter((rule) => !after.some((one) => isSamePlace(one, rule) && hasListsOf(one, rule)));
-  if (gone.length === 0) return [];
-  const losesGuard = (rule: HostRule) =>
-    ACCESS_KINDS.some((kind) => gone.some((one) => one === findGuard(before.wanted, rule, kind)));
-  const isDeployed = (name: string) => next.consent.together?.some((one) => one.name === name) === true;
-  const names = after.filter((rule) => !isDeployed(rule.service) && losesGuard(rule)).map(({ service }) => service);
-  return names.map((name) => next.get(name));
+/** Returns the services outside of a deploy that would admit more visitors, through the lists that they inherit. */
+function listLeftOut(next: NextState, before: Ingress, after: readonly HostRule[]): ServiceRecord[] {
+  const deployed = new Set(next.consent.together?.map(({ name }) => name));
+  const isWidened = (rule: HostRule) => exceeds(resolveAccess(after, rule), resolveAccess(before.wanted, rule));
+  return after.filter((rule) => !deployed.has(rule.service) && isWidened(rule)).map(({ service }) => next.get(service));
 }
-
-/** Reports whether a rule has each kind of list that an earlier one has. */
-const hasListsOf = (rule: HostRule, earlier: HostRule): boolean =>
-  ACCESS_KINDS.every((kind) => rule[kind] !== undefined || earlier[kind] === undefined);
 
 /** A deploy has not asked to admit anybody to a service that it is going to prune, or that it leaves out. */
 function keepOrphansRestricted(next: NextState, before: Ingress): void {
   const after = listWantedRules(next.list());
-  for (const orphan of new Set([...next.listOrphans(), ...listLeftBehind(next, before, after)])) {
+  for (const orphan of new Set([...next.listOrphans(), ...listLeftOut(next, before, after)])) {
     const others = after.filter(({ service }) => service !== orphan.name);
     const keep = (spec: Spec) => {
       const rules = [...buildRules(orphan.name, spec.settings), ...others];

@@ -1,7 +1,16 @@
 // What a deploy says about access: the resulting table, and a warning for everything that becomes reachable for more people.
 
-import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, resolveAccess } from "@keelson/proxy/core";
+import {
+  ACCESS_KINDS,
+  type AccessKind,
+  findGuard,
+  type HostRule,
+  listEnclosing,
+  resolveAccess,
+} from "@keelson/proxy/core";
+import { listPlaces } from "../host-rules.ts";
 import { formatPlace, isSamePlace } from "../host-settings.ts";
+import { dropOpenList } from "./access-lists.ts";
 
 /** Who may reach a host and path. A missing list admits everybody. */
 export interface AccessRow {
@@ -37,21 +46,32 @@ export function warnAboutAccess(
 ): string[] {
   const hosts = new Set([...before, ...after].flatMap(({ service, host }) => (services.includes(service) ? host : [])));
   const isAffected = ({ host }: HostRule) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
-  const isServedBy = (rules: readonly HostRule[], { host, prefix }: HostRule) =>
-    rules.some((rule) => rule.host === host && `${prefix}/`.startsWith(`${rule.prefix}/`));
-  const dropped = before.filter((rule) => !after.some((one) => isSamePlace(one, rule)) && isServedBy(after, rule));
-  return [...after, ...dropped].filter(isAffected).flatMap((place) => {
-    const access = resolveAccess(after, place);
-    // A new host name takes the place of those that its service had.
-    const earlier = isServedBy(before, place) ? [place] : before.filter(({ service }) => service === place.service);
-    const had = (kind: AccessKind) => earlier.length > 0 && earlier.every((one) => findGuard(before, one, kind));
-    const lost = ACCESS_KINDS.filter((kind) => access[kind] === undefined && had(kind));
-    if (lost.length === 0) return explainInheritance(before, after, place);
-    const reasons = lost.map((kind) => LOSSES[kind]).join(" and ");
-    return (access.logins ?? access.allowedClients) === undefined
-      ? `${formatPlace(place)} BECOMES PUBLIC: it ${reasons}`
-      : `${formatPlace(place)} ${reasons}`;
-  });
+  return listServedPlaces(before, after)
+    .filter(isAffected)
+    .flatMap((place) => {
+      const access = dropOpenList(resolveAccess(after, place));
+      // A new host name takes the place of those that its service had.
+      const isKnown = listEnclosing(before, place).length > 0;
+      const earlier = isKnown ? [place] : before.filter(({ service }) => service === place.service);
+      const had = (kind: AccessKind) =>
+        earlier.length > 0 && earlier.every((one) => dropOpenList(resolveAccess(before, one))[kind] !== undefined);
+      const lost = ACCESS_KINDS.filter((kind) => access[kind] === undefined && had(kind));
+      if (lost.length === 0) return explainInheritance(before, after, place);
+      const reasons = lost.map((kind) => LOSSES[kind]).join(" and ");
+      return (access.logins ?? access.allowedClients) === undefined
+        ? `${formatPlace(place)} BECOMES PUBLIC: it ${reasons}`
+        : `${formatPlace(place)} ${reasons}`;
+    });
+}
+
+/** Returns the rules of a deploy, and then the other paths that they serve: dropped ones, and those of wildcards. */
+function listServedPlaces(before: readonly HostRule[], after: readonly HostRule[]): HostRule[] {
+  const served = [...after];
+  for (const place of listPlaces([...before, ...after])) {
+    const [owner] = listEnclosing(after, place);
+    if (owner?.host === place.host && !isSamePlace(owner, place)) served.push({ ...owner, ...place });
+  }
+  return served;
 }
 
 /** A path without lists was open in version 0.5.0. Its owner may rely on that, for example for webhooks. */

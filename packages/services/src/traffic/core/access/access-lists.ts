@@ -89,6 +89,12 @@ export function admitBoth(wanted: Access, inForce: Access): Access {
 
 export const closeToAll = (access: Access): Access => ({ ...access, allowedClients: [NOBODY] });
 
+/** Returns the lists that refuse somebody. A list of all addresses only hides the one above it. */
+export function dropOpenList(access: Access): Access {
+  const isOpen = access.allowedClients !== undefined && isCovered("0.0.0.0/0", access.allowedClients);
+  return isOpen ? { ...access, allowedClients: undefined } : access;
+}
+
 export const admitsNobody = ({ allowedClients }: Access): boolean =>
   allowedClients?.every((network) => network === NOBODY) === true;
 
