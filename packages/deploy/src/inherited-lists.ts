@@ -9,7 +9,13 @@ import { ServiceSpec } from "./spec.ts";
 export interface DeployedLists {
   readonly name: string;
   readonly release?: number;
-  readonly access?: readonly { readonly place: string; readonly users?: unknown; readonly networks?: unknown }[];
+  readonly access?: readonly AccessRow[];
+}
+
+interface AccessRow {
+  readonly place: string;
+  readonly users?: readonly string[];
+  readonly networks?: readonly string[];
 }
 
 const COLUMNS = { logins: "users", allowedClients: "networks" } as const;
@@ -26,13 +32,13 @@ export function checkInheritedLists(
   existing: readonly DeployedLists[],
 ): void {
   const settings = new Map(Array.from(specs, ([name, spec]) => [name, readSettings(spec)]));
-  for (const { kind, service, place, from } of listInheritedLists(settings)) {
+  for (const { kind, service, place, from, covers } of listInheritedLists(settings)) {
     if (!sent.includes(service) || sent.includes(from.service)) continue;
     const guard = existing.find(({ name }) => name === from.service);
     // A server of version 0.5.0 reports no lists.
     const isUnknown = guard !== undefined && guard.release === undefined && guard.access === undefined;
-    if (isUnknown || guard?.access?.some((row) => row.place === from.place && row[COLUMNS[kind]] !== undefined))
-      continue;
+    const deployed = guard?.access?.find((row) => row.place === from.place)?.[COLUMNS[kind]];
+    if (isUnknown || (deployed !== undefined && covers(deployed))) continue;
     throw new DeployError(
       `${place} of ${service} inherits ${KEY_TABLE[kind].key}= from ${from.service}, but the cluster does not have that list yet. Deploy ${from.service} too, or give ${service} a list of its own`,
     );

@@ -38,6 +38,8 @@ it("refuses a path without the service from which it inherits a list, unless the
   expect(() => selectServices(specs, ["api"], [])).toThrow(problem);
   expect(() => selectServices(specs, ["web"], [], { isOneOff: true })).toThrow(problem);
   expect(() => selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access: [] }])).toThrow(problem);
+  const wider = [{ place: "a.test", networks: ["192.0.2.0/24"] }];
+  expect(() => selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access: wider }])).toThrow(problem);
 
   const access = [{ place: "a.test", networks: ["192.0.2.1"] }];
   expect(selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access }])).toHaveLength(1);

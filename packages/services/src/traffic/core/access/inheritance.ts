@@ -1,6 +1,7 @@
-import { ACCESS_KINDS, type AccessKind, findGuard } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type Access, type AccessKind, findGuard } from "@keelson/proxy/core";
 import type { Ways } from "@keelson/service-records/schemas";
 import { buildRules, formatPlace } from "../host-settings.ts";
+import { dropOpenList, isCovered } from "./access-lists.ts";
 
 /** A list that a path takes from another service. Both places are written as `HOST[/PREFIX]`. */
 export interface InheritedList {
@@ -8,6 +9,13 @@ export interface InheritedList {
   readonly service: string;
   readonly place: string;
   readonly from: { readonly service: string; readonly place: string };
+  /** Reports whether another list of that kind, with users' names or networks, admits nobody else. */
+  readonly covers: (list: readonly string[]) => boolean;
+}
+
+function covers({ logins = [], allowedClients = [] }: Access, kind: AccessKind, list: readonly string[]): boolean {
+  if (kind === "logins") return list.every((name) => logins.some(({ user }) => user === name));
+  return list.every((network) => isCovered(network, allowedClients));
 }
 
 /** Returns the lists that some services would inherit from each other. */
@@ -17,9 +25,15 @@ export function listInheritedLists(services: ReadonlyMap<string, Ways>): Inherit
   for (const rule of rules) {
     for (const kind of ACCESS_KINDS) {
       const guard = findGuard(rules, rule, kind);
-      if (guard === undefined || guard.service === rule.service) continue;
+      if (guard === undefined || guard.service === rule.service || dropOpenList(guard)[kind] === undefined) continue;
       const from = { service: guard.service, place: formatPlace(guard) };
-      lists.push({ kind, service: rule.service, place: formatPlace(rule), from });
+      lists.push({
+        kind,
+        service: rule.service,
+        place: formatPlace(rule),
+        from,
+        covers: (list) => covers(guard, kind, list),
+      });
     }
   }
   return lists;
