@@ -199,3 +199,11 @@ it("does not put a moved site behind the password of the service that has got it
   await rollBack();
   expect([visit("www.test"), visit("shop.test")]).toEqual(["shop-web for all", "shop-staging for ann"]);
 });
+
+it("gives earlier code the password that it had inherited, although the service above has dropped it", async () => {
+  const { user, deploy, finish, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }), define("admin", 1, { hosts: [ADMIN] }));
+  await deploy(define("web", 2, { hosts: [SHOP] }), define("admin", 2, { hosts: [ADMIN] }));
+  await finish(user.call("rollback", {}, "shop-admin"));
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-admin for ann"]);
+});

@@ -7,6 +7,7 @@ import { listMembers, listReleases, type PastRelease } from "../../core/history.
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration } from "../../core/revisions.ts";
 import { explainMisfit } from "../../gate/fit.ts";
+import { addLostLists } from "./lost-lists.ts";
 import { isPending } from "./pending-migrations.ts";
 import { hashWithoutSecrets } from "./spec.ts";
 import { explainIrreversible } from "./undo.ts";
@@ -75,7 +76,16 @@ export class RollbackTargets {
       else if (settled.includes(name) && this.#differs(name, state))
         warnings.push(`${name} stays as it is, because its earlier revision would run again`);
     }
-    return { project, subject: project, number, label, services, added, pending, warnings };
+    return {
+      project,
+      subject: project,
+      number,
+      label,
+      services: addLostLists(this.#view, services, release),
+      added,
+      pending,
+      warnings,
+    };
   }
 
   /** By default, it is the last successful state that differs from the present one. @throws ServiceError */
@@ -93,7 +103,8 @@ export class RollbackTargets {
     }
     const label = `revision ${state.revision}`;
     const warnings: string[] = [];
-    const services = [this.#propose(service, state, label, warnings)];
+    const release = this.#releases.find(({ number }) => number === state.number);
+    const services = addLostLists(this.#view, [this.#propose(service, state, label, warnings)], release);
     return {
       project: this.#project,
       subject: name,
