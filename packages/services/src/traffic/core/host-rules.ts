@@ -285,7 +285,7 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
 function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
   const own = dropped.filter(({ service }) => service === owner.service);
   const requested = resolveAccess(own, place);
-  const isOwnList = isSameAccess(access, resolveWithSimilar(ways, place));
+  const isOwnList = place.prefix === owner.prefix && isSameAccess(access, resolveWithSimilar(ways, place));
   return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
 }
 
