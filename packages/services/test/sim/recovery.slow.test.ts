@@ -451,6 +451,14 @@ describe("a recovery of a project that was rearranged after its last backup", ()
     expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
   });
 
+  it("returns to the old volume while that of a major upgrade has no backup", async () => {
+    const upgraded = define("db", { ...data, version: 2, image: "db:2", mounts: { "/data": "shop_db17" } });
+    const result = await recoverAfter([db, app], (operator) =>
+      operator.deploy([upgraded, app], { forgetData: ["shop_db"] }),
+    );
+    expect(result).toMatchObject({ images: ["app:1", "db:1"], isSuccess: true });
+  });
+
   it("destroys the successor of a service that it brings back", async () => {
     const later = [db, newApp, define("caddy", { hosts })];
     const result = await recoverAfter([db, app, define("nginx", { hosts })], (operator) =>

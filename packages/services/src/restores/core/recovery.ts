@@ -1,7 +1,13 @@
 // Chooses a restore point for each project of a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Choice, type ProjectRestore, ServiceError, type VolumeRecord } from "@keelson/service-records/schemas";
+import {
+  type Choice,
+  type ProjectRestore,
+  type SavedRelease,
+  ServiceError,
+  type VolumeRecord,
+} from "@keelson/service-records/schemas";
 import { findProject, hashSavedCode, listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
@@ -35,16 +41,27 @@ function listOutpaced(view: ServiceView, { release, selections }: RestorePoint, 
       changed.set(target, saved);
   }
   const members = listMembers(view, release.project).map(({ name }) => name);
-  const dependents = [...changed.keys()].flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
+  const successors = listUnsavedSuccessors(view, release);
+  const dependents = [...changed.keys(), ...successors].flatMap((volume) =>
+    listDependents(view, volume).map(({ name }) => name),
+  );
   const own = members.filter((name) => dependents.includes(name));
   if (own.length === 0) return [];
   const earlier = Object.keys(release.services);
   const hasLostService = earlier.some((name) => !members.includes(name));
   const hasLostDependent = [...changed].some(([volume, saved]) => hashSavedCode(view, volume, release) !== saved);
-  if (!hasLostService && !hasLostDependent) return own;
+  if (!hasLostService && !hasLostDependent && successors.length === 0) return own;
   // A later service with data of its own stays, or the project would go on without that data.
   const stateless = members.filter((name) => listStoredVolumes(view, name).length === 0);
   return [...new Set([...own, ...earlier, ...stateless])].sort();
+}
+
+/** Returns the volumes that may have replaced one of a release, as in a major upgrade, and still await their first backup. */
+function listUnsavedSuccessors(view: ServiceView, { project, volumes }: SavedRelease): VolumeRecord[] {
+  const hasGivenUp = readVolumes(view, Object.keys(volumes)).some((volume) => readCode(view, volume) === undefined);
+  const isUnsaved = ({ scheduledMs, backups }: VolumeRecord) => scheduledMs !== undefined && backups.length === 0;
+  const later = hasGivenUp ? [...view.all("volume").values()].filter(({ id }) => !Object.hasOwn(volumes, id)) : [];
+  return later.filter((volume) => isUnsaved(volume) && findProject(view, volume) === project);
 }
 
 /** Reports whether a volume has gone to another project until some time. That project restores it then. */
