@@ -23,6 +23,8 @@ export class MigrationCheck implements Check {
   readonly #lastServed = new Map<string, number>();
   /** Like `#lastServed`, but it also remembers services that had no replicas during a migration. */
   readonly #fallbacks = new Map<string, number>();
+  /** Whether the restore of a single volume may be under way. Its data is meant for whatever code runs when it ends. */
+  #isRestoringVolume = false;
 
   constructor(cluster: Cluster, model: Model, ledger: Ledger) {
     this.#cluster = cluster;
@@ -37,8 +39,8 @@ export class MigrationCheck implements Check {
   onAccepted(typed: Typed): void {
     const { verb, words } = typed.command;
     if (verb === "deploy") this.#acceptDeploy(typed);
-    const isVolumeRestore = (verb === "restore" || verb === "undo") && words.length > 0;
-    if (!isVolumeRestore && !hasFlag(typed.command, "force")) return;
+    if ((verb === "restore" || verb === "undo") && words.length > 0) this.#isRestoringVolume = true;
+    if (!this.#isRestoringVolume && !hasFlag(typed.command, "force")) return;
     const versions = [0, ...this.#model.deployed.filter(isJob).map(({ version }) => version)];
     for (const schemas of this.#schemas.values()) for (const version of versions) schemas.add(version);
   }
@@ -52,6 +54,7 @@ export class MigrationCheck implements Check {
   }
 
   learn(): void {
+    this.#isRestoringVolume = false;
     for (const [service, version] of this.#lastRun) {
       this.#lastServed.set(service, version);
       this.#fallbacks.set(service, version);
