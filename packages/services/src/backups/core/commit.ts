@@ -1,3 +1,4 @@
+import type { ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
@@ -8,6 +9,7 @@ import { chooseTarget, isGone } from "./machines.ts";
 import { listEarlierReturns } from "./moments.ts";
 import { describeReplaced, keepUnsavedMoves } from "./old-copies.ts";
 import { requireWholeGroup } from "./plan.ts";
+import { listAncestors } from "./sources.ts";
 import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findOwner, formatName, isCreated, listPins, listUsers, readVolumes } from "./usage.ts";
@@ -54,7 +56,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       savedAs,
       leaves: isLeaving ? undefined : leaves,
     };
-    const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(operation, volume) ?? nowMs;
+    const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(view, operation, volume) ?? nowMs;
     const restoredMs = returning?.restoredMs ?? findRestoredMs(operation, volume);
     const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs };
     const oldCopies = kind === "move" ? volume.oldCopies : keepUnsavedMoves(volume);
@@ -86,7 +88,10 @@ function findRestoredMs({ plan }: OperationRecord, { id }: VolumeRecord): number
 }
 
 /** Returns the time of a volume's last backup in the history to which a restore returns. */
-function findEndOfHistoryMs({ plan }: OperationRecord, volume: VolumeRecord): number | undefined {
+function findEndOfHistoryMs(view: ServiceView, { plan }: OperationRecord, volume: VolumeRecord): number | undefined {
+  // The history of a deleted volume with the same path has none of this one's backups.
+  const ancestors = listAncestors(view, volume).map(({ id }) => id);
+  if (plan?.restores?.some((one) => one.volume === volume.id && ancestors.includes(one.repository))) return 0;
   const fromOwnBackups = plan?.restores?.filter((one) => one.repository === one.volume) ?? [];
   // A log that starts empty has the history of its data.
   const restored = fromOwnBackups.find((one) => one.volume === volume.id) ?? fromOwnBackups[0];
