@@ -474,3 +474,46 @@ describe("a recovery of a project that was rearranged after its last backup", ()
     expect(result.message).toContain("no service answers at shop.test until you deploy the project");
   });
 });
+
+describe("a recovery takes the newest backup of a database", () => {
+  const store = (name: string, more: Partial<FileService> = {}): FileService => ({
+    name,
+    version: 1,
+    image: `${name}:1`,
+    replicas: 1,
+    minReadyMs: 0,
+    mounts: { "/data": `shop_${name}` },
+    ...more,
+  });
+
+  /** Returns the plan of a recovery, and the backup of the database that has been made after a change of another service, whose own backups then fail. */
+  async function recoverAfter(other: FileService, change: Partial<FileService>) {
+    await using shop = await SimShop.start();
+    const { sim, operator } = shop;
+    await shop.deploy([store("db"), other]);
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    const { id } = sim.volume(`shop_${other.name}`);
+    const isUpdated = () => sim.view.get("service", `shop-${other.name}`)?.good?.revision === 2;
+    sim.disks.onTask = ({ task }) => {
+      if (isUpdated() && task.type === "backup" && task.volumes.some((one) => one.id === id))
+        throw new Error("read error");
+      return 100;
+    };
+    await operator.deploy([store("db"), { ...other, version: 2, image: "later:2", ...change }]);
+    await sim.fleet.run(10 * MINUTE_MS);
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await sim.fleet.run(3 * MINUTE_MS);
+    return { backup: sim.volume("shop_db").backups.at(-1)?.id, plan: (await recover(shop)).plan };
+  }
+
+  it("while the deploy of a client with a volume is paused", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { after: ["db"] }), { behaviour: "unready" });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the backups of an unrelated volume fail", async () => {
+    const { backup, plan } = await recoverAfter(store("cache"), {});
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+});

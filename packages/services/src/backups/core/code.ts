@@ -34,7 +34,7 @@ function isReader(view: ServiceView, unit: UnitName, { path }: VolumeRecord): bo
  * Returns the services that use a volume. If several projects do, it stays with the one that writes to it, or has had
  * it.
  */
-function listOwners(view: ServiceView, volume: VolumeRecord): ServiceRecord[] {
+export function listOwners(view: ServiceView, volume: VolumeRecord): ServiceRecord[] {
   const listServices = (units: readonly UnitName[]) =>
     [...new Set(units.flatMap((unit) => findService(view, unit) ?? []))].filter(isMember);
   const units = listUsers(view, volume);
@@ -117,6 +117,10 @@ function isAwaitingRelease(
 
 /** Like `hashCode`, but returns `IN_TRANSIT` while a deploy or a restore replaces that code. */
 export function readCode(view: ServiceView, volume: VolumeRecord): string | undefined {
-  const isMixed = (record: ServiceRecord) => isChanging(view, record) || isAwaitingRelease(view, volume, record);
+  // The deploy of a client can stay paused for days, while the earlier release goes on running on this volume.
+  const isPausedClient = (record: ServiceRecord) =>
+    isWaitingForData(record) && !listOwners(view, volume).includes(record);
+  const isMixed = (record: ServiceRecord) =>
+    (isChanging(view, record) && !isPausedClient(record)) || isAwaitingRelease(view, volume, record);
   return listDependents(view, volume).some(isMixed) ? IN_TRANSIT : hashCode(view, volume);
 }

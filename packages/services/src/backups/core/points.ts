@@ -4,7 +4,8 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
-import { listDependents } from "./code.ts";
+import { isMigration } from "../../core/revisions.ts";
+import { listDependents, listOwners } from "./code.ts";
 import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.ts";
 import {
   type Availability,
@@ -225,7 +226,7 @@ export function findPoint(
 
 /**
  * The rows of a database must not wait for the next backup of a client's volume, such as the uploads. That one is
- * only ever older.
+ * only ever older. Nor must they wait for another store that the database does not need, unless that has a migration.
  */
 function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint): boolean {
   if (isComplete(point) || point.anchor.log !== undefined) return true;
@@ -234,7 +235,10 @@ function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint
     const own = listDependents(view, volume);
     return own.length > 0 && own.length < ofAnchor.length && own.every((one) => ofAnchor.includes(one));
   };
-  return point.unmatched.every(isOfClient);
+  const owners = listOwners(view, anchored);
+  const isIndependent = (volume: VolumeRecord) =>
+    owners.length > 0 && !listDependents(view, volume).some((one) => owners.includes(one) || isMigration(one.wanted));
+  return point.unmatched.every((volume) => isOfClient(volume) || isIndependent(volume));
 }
 
 export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;
