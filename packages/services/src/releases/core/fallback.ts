@@ -67,7 +67,8 @@ function adaptSpec(view: ServiceView, name: string, lastRun: Spec, present: Spec
   const isClosed = ({ target }: Settings["listeners"][number]) =>
     !settings.listeners.some((one) => one.target === target);
   const closed = lastRun.settings.listeners.filter(isClosed).map(namePort);
-  const amendments = closed.length === 0 ? undefined : { ...NO_AMENDMENTS, closed };
+  const copied = lastRun.amendments?.copied;
+  const amendments = closed.length === 0 && copied === undefined ? undefined : { ...NO_AMENDMENTS, closed, copied };
   const revived = addYielded({ ...lastRun, settings, amendments }, lastRun.amendments?.yielded);
   return addYielded(revived, listYielded(lastRun.settings, settings));
 }

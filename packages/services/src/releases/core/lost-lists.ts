@@ -1,17 +1,23 @@
 // Earlier code may have relied on a list of the service above it. A rollback brings that list back even without that service.
-import { type AccessKind, findGuard, type HostRule } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Settings } from "@keelson/service-records/schemas";
+import { readOwn } from "../../core/catalog.ts";
 import type { PastRelease } from "../../core/history.ts";
 import type { Proposal } from "../../core/proposal.ts";
+import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { buildRules, listWantedRules } from "../../traffic/core/host-settings.ts";
 
 /** Gives the services of a rollback the lists that they have inherited in a release, and that no service provides now. */
 export function addLostLists(
   view: ServiceView,
   services: readonly Proposal[],
-  release: PastRelease | undefined,
+  releases: readonly PastRelease[],
+  number: number,
 ): Proposal[] {
+  const release = releases.find((one) => one.number === number);
+  // Rollbacks and restores have a cause.
+  const deploys = releases.filter((one) => one.number <= number && one.cause === undefined);
   const isReturning = (name: string) => services.some((one) => one.name === name);
   const present = listWantedRules(view.listedServices());
   const isLost = ({ service }: HostRule, kind: AccessKind) =>
@@ -22,7 +28,22 @@ export function addLostLists(
   return services.map((proposal) => {
     const others = earlier.filter(({ service }) => service !== proposal.name);
     const rules = [...buildRules(proposal.name, proposal.settings), ...others];
-    return { ...proposal, settings: copyLists(proposal.settings, rules, isLost) };
+    const settings = copyLists(proposal.settings, rules, isLost);
+    const source = deploys.findLast(({ deployment }) => Object.hasOwn(deployment?.services ?? {}, proposal.name));
+    const asked = readOwn(source?.services ?? {}, proposal.name)?.settings ?? proposal.settings;
+    const copied = listCopies(asked, settings);
+    return { ...proposal, settings, amendments: copied.length === 0 ? undefined : { ...NO_AMENDMENTS, copied } };
+  });
+}
+
+/** Returns the lists that a service has only as copies of inherited ones. A later restriction above must narrow them. */
+function listCopies(asked: Settings, settings: Settings) {
+  const rules = buildRules("", settings);
+  const own = buildRules("", asked);
+  return asked.hosts.flatMap((place) => {
+    const isCopy = (kind: AccessKind) =>
+      findGuard(own, place, kind) === undefined && findGuard(rules, place, kind) !== undefined;
+    return ACCESS_KINDS.filter(isCopy).map((kind) => ({ ...place, kind }));
   });
 }
 

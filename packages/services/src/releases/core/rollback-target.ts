@@ -81,7 +81,7 @@ export class RollbackTargets {
       subject: project,
       number,
       label,
-      services: addLostLists(this.#view, services, release),
+      services: addLostLists(this.#view, services, this.#releases, number),
       added,
       pending,
       warnings,
@@ -103,8 +103,8 @@ export class RollbackTargets {
     }
     const label = `revision ${state.revision}`;
     const warnings: string[] = [];
-    const release = this.#releases.find(({ number }) => number === state.number);
-    const services = addLostLists(this.#view, [this.#propose(service, state, label, warnings)], release);
+    const proposal = this.#propose(service, state, label, warnings);
+    const services = addLostLists(this.#view, [proposal], this.#releases, state.number);
     return {
       project: this.#project,
       subject: name,

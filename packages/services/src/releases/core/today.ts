@@ -103,7 +103,8 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const ofLater = others.filter((rule) => !peers.some((peer) => peer.name === rule.service));
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
   const closed = moves.map((place) => claimHost(place).subject);
-  const copied = amendments?.copied;
+  const copies = [...(amendments?.copied ?? []), ...(earlier.amendments?.copied ?? [])];
+  const copied = copies.length === 0 ? undefined : copies;
   const limits = [...(listYielded(earlier.settings, settings) ?? []), ...(lastRun ? listLimits(lastRun) : [])];
   const yielded = limits.length === 0 ? undefined : limits;
   const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;
@@ -148,7 +149,7 @@ function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Prop
   return {
     ...earlier,
     settings: Settings.parse(moveToHosts(settings, present, inForce)),
-    amendments: { ...NO_AMENDMENTS, closed: lost.map((place) => claimHost(place).subject) },
+    amendments: { ...NO_AMENDMENTS, ...earlier.amendments, closed: lost.map((place) => claimHost(place).subject) },
   };
 }
 
