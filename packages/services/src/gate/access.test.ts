@@ -105,6 +105,12 @@ it.each([
   expect(listUsers(cluster.run(define("web", later, 2)), "a/api/admin")).toBe("ann");
 });
 
+it("keeps the password of a path that a deploy lets fall to a service outside of it", () => {
+  const cluster = new TestCluster().run(define("web", "a")).run(define("admin", "a/admin:ann"));
+  cluster.run(define("admin", "b:ann", 2));
+  expect([listUsers(cluster, "a"), listUsers(cluster, "a/admin")]).toEqual(["everybody", "ann"]);
+});
+
 it("does not lift the inherited password of a service that a deploy leaves out", () => {
   const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
   cluster.run(define("web", "a", 2));

@@ -12,6 +12,8 @@ export function keepPathsBelowOpen(next: NextState, before: readonly HostRule[])
   for (const rule of after) {
     const guard = findGuard(after, rule, "allowedClients");
     if (guard === undefined || guard.service === rule.service || !admitsNobody(guard)) continue;
+    // Such a list in a user's own file is meant to be inherited.
+    if (next.author === "deploy" && next.proposals.has(guard.service)) continue;
     const present = resolveAccess(before, rule);
     const isServing = before.some((one) => one.service === rule.service && isSamePlace(one, rule));
     if (!isServing || admitsNobody(present)) continue;

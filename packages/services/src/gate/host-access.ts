@@ -74,22 +74,27 @@ const ROUNDS_MAX = 8;
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const before = readIngress(next.view, next.view.listedServices());
   narrowCopies(next, before);
-  if (next.author === "deploy") keepOrphansRestricted(next, before);
-  else {
-    closeAllOpenings(next, before, listAffectedHosts(differences));
-    keepPathsBelowOpen(next, before.inForce);
-    keepAdmitted(next, before.inForce);
-  }
+  const hosts = listAffectedHosts(differences, next.listOrphans());
+  const isDeploy = next.author === "deploy";
+  if (isDeploy) keepOthersRestricted(next, before);
+  closeAllOpenings(next, before, hosts, (opening) => !isDeploy || hasFallenToOther(next, opening));
+  keepPathsBelowOpen(next, before.inForce);
+  if (!isDeploy) keepAdmitted(next, before.inForce);
   keepLastRunRestricted(next, before.inForce);
 }
 
 /** @throws ServiceError */
-function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<string>): void {
+function closeAllOpenings(
+  next: NextState,
+  before: Ingress,
+  hosts: ReadonlySet<string>,
+  counts: (opening: Opening) => boolean,
+): void {
   for (let round = 0; ; round++) {
     const orphans = next.listOrphans();
     const staying = next.list().filter((record) => !orphans.includes(record));
     const rules = listFinalRules(next.view, staying);
-    const openings = listOpenings(next, before, rules, hosts);
+    const openings = listOpenings(next, before, rules, hosts).filter(counts);
     const [first] = openings;
     if (first === undefined) return;
     if (round === ROUNDS_MAX) throw refuse(first);
@@ -100,32 +105,41 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
   }
 }
 
-/** Returns the services outside of a deploy that would admit more visitors, through the lists that they inherit. */
-function listLeftOut(next: NextState, before: Ingress, after: readonly HostRule[]): ServiceRecord[] {
-  const deployed = new Set(next.consent.together?.map(({ name }) => name));
-  const isWidened = (rule: HostRule) => exceeds(resolveAccess(after, rule), resolveAccess(before.wanted, rule));
-  return after.filter((rule) => !deployed.has(rule.service) && isWidened(rule)).map(({ service }) => next.get(service));
-}
+const isLeftOut = ({ consent }: NextState, service: string): boolean =>
+  consent.together?.some(({ name }) => name === service) !== true;
+
+/** Reports whether a deploy gives up a restricted path, which then leads to a service that it does not include. */
+const hasFallenToOther = (next: NextState, { service, place }: Opening): boolean =>
+  isLeftOut(next, service) && !next.get(service).wanted.settings.hosts.some((own) => isSamePlace(own, place));
 
 /** A deploy has not asked to admit anybody to a service that it is going to prune, or that it leaves out. */
-function keepOrphansRestricted(next: NextState, before: Ingress): void {
-  const after = listWantedRules(next.list());
-  for (const orphan of new Set([...next.listOrphans(), ...listLeftOut(next, before, after)])) {
-    const others = after.filter(({ service }) => service !== orphan.name);
-    const keep = (spec: Spec) => {
-      const rules = [...buildRules(orphan.name, spec.settings), ...others];
-      const openings: Opening[] = [];
-      for (const place of spec.settings.hosts) {
-        const access = resolveAccess(rules, place);
-        // A list that replaces the inherited one applies all the same.
-        const limit = intersectAccess(resolveLimit(before, place), access);
-        if (exceeds(access, limit)) openings.push({ service: orphan.name, place, limit });
-      }
-      return openings.length === 0 ? spec : restrict(orphan.name, spec, openings, others, undefined);
-    };
-    const kept = amendBoth(orphan, keep);
-    if (kept !== orphan) next.put(kept);
-  }
+function keepOthersRestricted(next: NextState, before: Ingress): void {
+  const orphans = next.listOrphans();
+  const all = listWantedRules(next.list());
+  for (const orphan of orphans) keepInheritedLists(next, orphan, before, all);
+  const final = all.filter(({ service }) => !orphans.some(({ name }) => name === service));
+  const isWidened = (rule: HostRule) => exceeds(resolveAccess(final, rule), resolveAccess(before.wanted, rule));
+  const widened = final.filter((rule) => isLeftOut(next, rule.service) && isWidened(rule));
+  for (const name of new Set(widened.map(({ service }) => service)))
+    keepInheritedLists(next, next.get(name), before, final);
+}
+
+function keepInheritedLists(next: NextState, record: ServiceRecord, before: Ingress, after: readonly HostRule[]): void {
+  const { name } = record;
+  const others = after.filter(({ service }) => service !== name);
+  const keep = (spec: Spec) => {
+    const rules = [...buildRules(name, spec.settings), ...others];
+    const openings: Opening[] = [];
+    for (const place of spec.settings.hosts) {
+      const access = resolveAccess(rules, place);
+      // A list that replaces the inherited one applies all the same.
+      const limit = intersectAccess(resolveLimit(before, place), access);
+      if (exceeds(access, limit)) openings.push({ service: name, place, limit });
+    }
+    return openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
+  };
+  const kept = amendBoth(record, keep);
+  if (kept !== record) next.put(kept);
 }
 
 const resolveLimit = ({ wanted, inForce }: Ingress, place: Place): Access =>
@@ -240,8 +254,10 @@ function listFinalRules(view: ServiceView, records: readonly ServiceRecord[]): H
 const listHostNames = (record: ServiceRecord | undefined): string[] =>
   [record?.wanted, record?.good].flatMap((spec) => spec?.settings.hosts ?? []).map(({ host }) => host);
 
-const listAffectedHosts = (differences: readonly Difference[]): Set<string> =>
-  new Set(differences.flatMap(({ before, after }) => [...listHostNames(before), ...listHostNames(after)]));
+function listAffectedHosts(differences: readonly Difference[], orphans: readonly ServiceRecord[]): Set<string> {
+  const records = [...differences.flatMap(({ before, after }) => [before, after]), ...orphans];
+  return new Set(records.flatMap(listHostNames));
+}
 
 const refuse = ({ service, place }: Opening): ServiceError =>
   new ServiceError(
@@ -300,7 +316,7 @@ function listOpenings(
     if (!exceeds(access, limit)) continue;
     const isSimilar = !isSameAccess(access, resolveAccess(rules, place));
     const isStrict = isOutdated || isSimilar || isMisplaced(before.inForce, rules, place);
-    const isRollback = next.proposals.has(service) && next.consent.isForced !== true;
+    const isRollback = next.author === "command" && next.proposals.has(service) && next.consent.isForced !== true;
     if (isRollback && isStrict && admitsNobody(admitBoth(access, limit)))
       throw new ServiceError(
         `nobody could reach ${formatPlace(place)}, because the earlier version admits only visitors who are refused there now. Deploy the earlier files instead, or add --force`,
@@ -398,7 +414,9 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
   const onHost = remembered.filter((rule) => rule.host === host);
   const replacements = onHost.length > 0 || present.length > 0 ? present : remembered;
   const successors = listSuccessors(view, { name: service, runtime }, next.consent.together ?? []);
-  const replaced = [...replacements, ...successors.flatMap(({ hosts }) => hosts)].filter(isReplaced);
+  // A successor that still has this host has not renamed it.
+  const renamers = successors.filter(({ hosts }) => !hosts.some((one) => one.host === host && one.prefix === ""));
+  const replaced = [...replacements, ...renamers.flatMap(({ hosts }) => hosts)].filter(isReplaced);
   const isStricter = (rule: Place & Access) =>
     rule.host !== host && !isReplaced(rule) && exceeds(resolveAccess(rules, rule), rule);
   const gained = (record === undefined ? remembered : present).filter(isStricter);

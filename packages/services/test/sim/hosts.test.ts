@@ -207,3 +207,23 @@ it("gives earlier code the password that it had inherited, although the service 
   await finish(user.call("rollback", {}, "shop-admin"));
   expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-admin for ann"]);
 });
+
+it("keeps the password of a path whose host goes with the successor that a rollback destroys", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  const site = define("site", 2, { hosts: [SHOP, WWW], logins: [{ ...ANN, scope: WWW }] });
+  await deploy(site, define("api", 1, { hosts: [{ ...WWW, prefix: "/api" }] }));
+  await rollBack();
+  expect([visit("shop.test"), visit("www.test", "/api")]).toEqual(["shop-web for all", "shop-api for ann"]);
+});
+
+it("lets a list that has returned with a rollback follow a later restriction above it", async () => {
+  const { user, deploy, finish, visit } = await start();
+  const admin = (version: number) => define("admin", version, { hosts: [ADMIN] });
+  await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }), admin(1));
+  await deploy(define("web", 2, { hosts: [SHOP] }), admin(2));
+  await finish(user.call("rollback", {}, "shop-admin"));
+  const services = [defineService(define("web", 3, { hosts: [SHOP], logins: [{ ...ANN, user: "bob" }] }))];
+  await finish(user.call("deploy", { services }));
+  expect(visit("shop.test", "/admin")).toBe("shop-admin for bob");
+});
