@@ -22,7 +22,7 @@ import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from ".
 import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
-import { keepInherited } from "../../gate/host-access.ts";
+import { keepInherited } from "../../gate/inherited-lists.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";

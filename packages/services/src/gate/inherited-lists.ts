@@ -1,0 +1,111 @@
+// A path can inherit its lists from another service. It gets copies of them before a change of that service lifts them.
+
+import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
+import { type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
+import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
+import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
+import { addYielded, amendBoth } from "./amendments.ts";
+import { guardPlace } from "./exposure.ts";
+import type { NextState } from "./next-state.ts";
+import { findOwner, type Ingress, listFinalRules, type Opening } from "./openings.ts";
+import { closeOpenings, restrict } from "./restrictions.ts";
+
+const isLeftOut = ({ consent }: NextState, service: string): boolean =>
+  consent.together?.some(({ name }) => name === service) !== true;
+
+/** Reports whether a deploy gives up a restricted path, which then leads to a service that it does not include. */
+export const hasFallenToOther = (next: NextState, { service, place }: Opening): boolean =>
+  isLeftOut(next, service) && !next.get(service).wanted.settings.hosts.some((own) => isSamePlace(own, place));
+
+/** A deploy has not asked to admit anybody to a service that it is going to prune, or that it leaves out. */
+export function keepOthersRestricted(next: NextState, before: Ingress): void {
+  const orphans = next.listOrphans();
+  const all = listWantedRules(next.list());
+  for (const orphan of orphans) keepInheritedLists(next, orphan, before, all);
+  const final = all.filter(({ service }) => !orphans.some(({ name }) => name === service));
+  const isWidened = (rule: HostRule) => exceeds(resolveAccess(final, rule), resolveAccess(before.wanted, rule));
+  const widened = final.filter((rule) => isLeftOut(next, rule.service) && isWidened(rule));
+  for (const name of new Set(widened.map(({ service }) => service)))
+    keepInheritedLists(next, next.get(name), before, final);
+}
+
+function keepInheritedLists(next: NextState, record: ServiceRecord, before: Ingress, after: readonly HostRule[]): void {
+  const { name } = record;
+  const others = after.filter(({ service }) => service !== name);
+  const keep = (spec: Spec) => {
+    const rules = [...buildRules(name, spec.settings), ...others];
+    const openings: Opening[] = [];
+    for (const place of spec.settings.hosts) {
+      const access = resolveAccess(rules, place);
+      // A list that replaces the inherited one applies all the same.
+      const limit = intersectAccess(resolveLimit(before, place), access);
+      if (exceeds(access, limit)) openings.push({ service: name, place, limit });
+    }
+    return openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
+  };
+  const kept = amendBoth(record, keep);
+  if (kept !== record) next.put(kept);
+}
+
+const resolveLimit = ({ wanted, inForce }: Ingress, place: Place): Access =>
+  intersectAccess(resolveAccess(wanted, place), resolveAccess(inForce, place));
+
+/** While a service has untried code and no replicas, the code that it may return to keeps the lists that it has had. */
+export function keepLastRunRestricted(next: NextState, before: readonly HostRule[]): void {
+  for (const { name, lastRun, wanted } of next.list()) {
+    if (lastRun === undefined || lastRun.revision === wanted.revision) continue;
+    // From the next change on, the service's own rules are those of the untried code.
+    const hasJustStopped = next.view.listedService(name)?.lastRun?.revision !== lastRun.revision;
+    const former = before.filter(({ service }) => hasJustStopped || service !== name);
+    const kept = keepInherited(name, lastRun, former, listWantedRules(next.list()));
+    if (kept !== lastRun) next.update(name, { lastRun: kept });
+  }
+}
+
+/**
+ * Returns a spec to which a service may return later, with the lists that it has `before` and would lose `after`. It
+ * has them from the service above it, or because another service answers at a restricted path below it.
+ */
+export function keepInherited(name: string, spec: Spec, before: readonly HostRule[], after: readonly HostRule[]): Spec {
+  const own = buildRules(name, spec.settings);
+  const isOwn = ({ service }: HostRule) => service === name;
+  const former = [...before.filter(isOwn), ...own, ...before.filter((rule) => !isOwn(rule))];
+  const others = after.filter((rule) => !isOwn(rule));
+  const later = [...own, ...others];
+  const isOpening = (place: Place) =>
+    findOwner(later, place)?.service === name && exceeds(resolveAccess(later, place), resolveAccess(former, place));
+
+  const openings = own.filter(isOpening).map(({ host, prefix }) => {
+    const place = { host, prefix };
+    return { service: name, place, limit: resolveAccess(former, place) };
+  });
+  const kept = openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
+  const fallen = before.filter((rule) => !own.some((one) => isSamePlace(one, rule)) && isOpening(rule));
+  const limits = fallen.map((rule) =>
+    guardPlace(rule, admitBoth(resolveAccess(later, rule), resolveAccess(former, rule))),
+  );
+  return addYielded(kept, limits);
+}
+
+/** A list that the gate has copied into a path must not hide a later restriction that the path would have inherited. */
+export function narrowCopies(next: NextState, before: Ingress): void {
+  for (const { name, wanted } of next.list()) {
+    const copies = wanted.amendments?.copied ?? [];
+    if (copies.length === 0) continue;
+    const after = listFinalRules(next.view, next.list());
+    const others = after.filter(({ service }) => service !== name);
+    const former = before.wanted.filter(({ service }) => service !== name);
+    const limits = new Map<string, Opening>();
+    for (const { kind, ...place } of copies) {
+      const inherited = resolveAccess(others, place);
+      const isOwn = findOwner(after, place)?.service === name;
+      const earlier = resolveAccess(former, place);
+      const isReopened = admitsNobody(earlier) && !admitsNobody(inherited);
+      const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
+      if (!isOwn || !isLater || !isWider(resolveAccess(after, place), inherited, kind)) continue;
+      const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
+      limits.set(formatPlace(place), { service: name, place, limit });
+    }
+    if (limits.size > 0) next.put(closeOpenings(next, next.get(name), [...limits.values()], after));
+  }
+}
