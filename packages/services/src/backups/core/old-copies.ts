@@ -55,8 +55,16 @@ export function keepUnsavedMoves({ oldCopies, backups }: VolumeRecord): OldCopy[
 
 /** Reports whether a copy may have writes that are nowhere else. Those of a log are in the copy of its data, too. */
 export function hasUnsavedChanges(volume: VolumeRecord, copy: OldCopy): boolean {
-  const { savedMs = -Infinity, changedMs = Infinity } = copy;
-  return !isSuperseded(volume, copy) && !isLogVolume(volume) && changedMs > savedMs;
+  const { changedMs = Infinity } = copy;
+  return !isSuperseded(volume, copy) && !isLogVolume(volume) && changedMs > findSavedMs(volume, copy);
+}
+
+/** Returns the time up to which backups have the changes of a copy. The one that was made last may have expired. */
+function findSavedMs({ backups }: VolumeRecord, { savedMs, lastBackupMs }: OldCopy): number {
+  if (savedMs === undefined) return -Infinity;
+  // Otherwise the data had only been restored, and has had no backup of its own.
+  if (savedMs !== lastBackupMs) return savedMs;
+  return backups.findLast((one) => isConsistent(one) && one.atMs <= savedMs)?.atMs ?? -Infinity;
 }
 
 /**
