@@ -62,6 +62,32 @@ it("restores a project in place, and keeps the previous data for a week", async 
   expect(await versions()).toBe("v2 on 2");
 });
 
+it("returns all volumes from a restore in place in which one of them was saved later", async () => {
+  const { shop, sim, now } = await start();
+  const atMs = now();
+  await sim.skip(3 * DAY_MS);
+  const isOfDatabase = ({ path }: { path: string }) => path.endsWith("/shop_db");
+  sim.disks.onTask = ({ task }) => (task.type === "backup" && task.volumes.some(isOfDatabase) ? 20_000 : 200);
+  const backup = /--in-place --id (\w+)$/.exec((await shop.restore({ atMs, isInPlace: true })) ?? "")?.[1];
+  const saved = sim.volume("shop_uploads").backups.find(({ replacedMs }) => replacedMs !== undefined);
+  const { plan } = await shop.operator.call("planRestore", { volume: "shop", backup, isInPlace: true });
+  expect(plan.join("\n")).toMatch(new RegExp(`shop_uploads returns to .*the backup ${saved?.id}`));
+});
+
+it("keeps the backups of a restore point when one of its volumes is restored", async () => {
+  const { shop, sim, operator } = await start();
+  const [first] = sim.volume("shop_uploads").backups;
+  await sim.skip(DAY_MS);
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await shop.settle();
+  const backup = sim.volume("shop_db").backups.at(-1)?.id;
+  const latest = sim.volume("shop_uploads").backups.at(-1);
+  expect(latest?.id).not.toBe(first?.id);
+  await shop.restore({ volume: "shop_uploads", backup: first?.id });
+  const { plan } = await operator.call("planRestore", { volume: "shop", backup });
+  expect(plan.join("\n")).toMatch(new RegExp(`shop_uploads returns to .*the backup ${latest?.id}`));
+});
+
 it("restores more services than fit into one transaction", async () => {
   const others = Array.from({ length: 16 }, (_, i) => ({ name: `s${i}`, version: 1, replicas: 0, after: ["web"] }));
   const { shop, operator } = await start([...describeShop(1), ...others]);

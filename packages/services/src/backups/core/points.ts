@@ -14,7 +14,6 @@ import {
   findLastBackup,
   findUnsavedRestoreMs,
   isConsistent,
-  isGivenUp,
   limitReplay,
   listCandidates,
   type Moment,
@@ -100,6 +99,8 @@ interface PointQuery {
   readonly project: string;
   readonly atMs: number;
   readonly isAvailable?: Availability | undefined;
+  /** Whether the point is wanted as it was in its own time, whatever later restores have given up. */
+  readonly isHistoric?: boolean;
 }
 
 /** The release of a point, and what it gives to the volumes of its anchor. */
@@ -137,6 +138,17 @@ function startInLog(view: ServiceView, log: VolumeRecord, anchor: Backup, query:
   return moment && { name: period.release, release, moment };
 }
 
+/**
+ * Returns the time at which a part had the data that belongs with an anchor. A restore in place saves and replaces each
+ * machine's volumes by themselves, so a fast one may already have other data when a slow one is saved.
+ */
+function findOwnTimeMs({ data }: Part, anchor: Backup): number {
+  const anchorMs = anchor.doneMs ?? anchor.atMs;
+  const last = data[0]?.backups.findLast(({ atMs }) => atMs <= anchorMs);
+  if (anchor.replacedMs === undefined || last?.replacedMs === undefined) return anchorMs;
+  return Math.min(anchorMs, last.replacedMs - 1);
+}
+
 function buildPoint(
   view: ServiceView,
   volume: VolumeRecord,
@@ -150,10 +162,10 @@ function buildPoint(
   const selections = [...moment.selections];
   const unmatched: VolumeRecord[] = [];
   const isOwn = (one: VolumeRecord | undefined) => moment.selections.some((own) => own.volume.id === one?.id);
-  // An anchor that a restore has given up belongs with the backups that the other volumes had in its own time.
-  const doneMs = isGivenUp(volume, anchor, query.atMs) ? (anchor.doneMs ?? anchor.atMs) : query.atMs;
   for (const part of listParts(view, release).filter(({ log, data }) => ![log, ...data].some(isOwn))) {
-    const restoredMs = findUnsavedRestoreMs(part.data[0], moment.atMs, query.isAvailable);
+    const doneMs = query.isHistoric ? Math.min(query.atMs, findOwnTimeMs(part, anchor)) : query.atMs;
+    const momentMs = Math.min(moment.atMs, doneMs);
+    const restoredMs = findUnsavedRestoreMs(part.data[0], momentMs, query.isAvailable);
     const ofPart = { atMs: restoredMs ?? reachMs, doneMs, isAvailable: query.isAvailable };
     const matched = chooseMatching(view, part, release, ofPart);
     selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
@@ -162,7 +174,7 @@ function buildPoint(
       matched?.atMs !== restoredMs &&
       matched?.selections.some(({ volume: { replaced }, backup }) => {
         const replacedMs = replaced?.atMs ?? 0;
-        return backup !== undefined && backup.atMs < replacedMs && replacedMs <= moment.atMs;
+        return backup !== undefined && backup.atMs < replacedMs && replacedMs <= momentMs;
       });
     const isThere = (one: Backup) => isConsistent(one) && query.isAvailable?.(one) !== false;
     if (matched === undefined || isAbandoned)
@@ -188,7 +200,9 @@ function listAnchors(
 export function listPoints(view: ServiceView, project: string, atMs = Infinity): RestorePoint[] {
   const points = new Map<string, RestorePoint>();
   for (const { volume, anchor } of listAnchors(view, project, ({ backups }) => backups.filter(isConsistent))) {
-    const point = points.has(anchor.id) ? undefined : buildPoint(view, volume, anchor, { project, atMs });
+    const point = points.has(anchor.id)
+      ? undefined
+      : buildPoint(view, volume, anchor, { project, atMs, isHistoric: true });
     if (point !== undefined) points.set(anchor.id, point);
   }
   return [...points.values()].sort(compareReach);
