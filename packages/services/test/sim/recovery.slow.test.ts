@@ -66,6 +66,20 @@ describe("a recovery", () => {
     expect(copy.view.get("service", "shop-db")?.good?.runtime.secrets).toEqual([{ name: "key", content: first }]);
   });
 
+  it("does not bring back a destroyed service together with that secret", async () => {
+    const { shop, operator, pass } = await start({});
+    await shop.deploy([...describeShop(1), { name: "adminer", version: 1, replicas: 1, secrets: ["key"] }]);
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await pass(2);
+    await operator.call("destroyService", {}, "shop-adminer");
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(1);
+    const { sim: copy, plan } = await recover(shop);
+    expect(plan).toContain("the secret key returns");
+    expect(copy.view.get("service", "shop-adminer")).toBeUndefined();
+  });
+
   it("gives it that secret also after the rollback of an upgrade to another volume", async () => {
     const { shop, sim, operator, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;

@@ -129,7 +129,10 @@ function planReturn(
     );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
   const secrets = selectReturningSecrets(view, point.release, own);
-  const changed = new Set([...listOutpaced(view, point, own), ...listSecretUsers(point.release, Object.keys(secrets))]);
+  // A service that has been destroyed since does not return just because its secret does.
+  const members = listMembers(view, project).map(({ name }) => name);
+  const secretUsers = listSecretUsers(point.release, Object.keys(secrets)).filter((name) => members.includes(name));
+  const changed = new Set([...listOutpaced(view, point, own), ...secretUsers]);
   const services = isWhole ? listAllServices(view, project, point.name) : [...changed].sort();
   // Unless the release returns, a volume that is no longer used is only restored on request.
   const choices = own.filter(
