@@ -108,7 +108,7 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const limits = [...(listYielded(earlier.settings, settings) ?? []), ...(lastRun ? listLimits(lastRun) : [])];
   const yielded = limits.length === 0 ? undefined : limits;
   const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;
-  const noted = { ...NO_AMENDMENTS, hosts, closed, copied, yielded };
+  const noted = { ...(earlier.amendments ?? NO_AMENDMENTS), hosts, closed, copied, yielded };
   return { ...earlier, settings, amendments: isAmended ? noted : undefined };
 }
 

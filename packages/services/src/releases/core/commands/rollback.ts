@@ -20,6 +20,7 @@ import { routesOf } from "../../../core/names.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
+import { describeAmendments } from "../../../gate/amendments.ts";
 import { findClaim, listClaims } from "../../../gate/claims.ts";
 import { listProxyPorts } from "../../../gate/exposure.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
@@ -97,7 +98,11 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
   const replaced = orphans.filter((name) => !plan.displaced.includes(name));
   const ofReplaced = replaced.map((name) => `${name} will be destroyed when the rollback has succeeded`);
-  const warnings = [...plan.warnings, ...ofReplaced, ...ofStaying, ...ofPending, ...target.warnings];
+  // A service that does not change may still have lists that it did not have then.
+  const ofKept = proposals.flatMap(({ name }) => describeAmendments(next.get(name)));
+  const warnings = [
+    ...new Set([...plan.warnings, ...ofKept, ...ofReplaced, ...ofStaying, ...ofPending, ...target.warnings]),
+  ];
   const hasCancelled = target.pending.some(({ name }) => next.get(name).phase !== "deploying");
   const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
   const isUseless = !hasMore && done.length === 0 && !hasChanged;
