@@ -97,6 +97,20 @@ describe("a recovery", () => {
     expect((await recover(shop)).sim.view.get("secret", "key")?.content).toBe(first);
   });
 
+  it("does not take the abandoned volume of an upgrade that was rolled back", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    await shop.deploy(describeShop(1, undefined, {}).slice(0, 1), { isPruning: true, forgetData: ["shop_uploads"] });
+    await shop.deploy(describeShop(1, undefined, upgrade).slice(0, 1), { forgetData: ["shop_db"] });
+    await pass(5);
+    await operator.call("rollback", { forgetData: ["shop_db17"] }, "shop-db");
+    await shop.settle();
+    await pass(3);
+    expect(sim.volume("shop_db17").backups).not.toEqual([]);
+    const { plan } = await operator.call("planRestore", { volume: "shop" });
+    expect(plan.join("\n")).toContain("the volume shop_db returns");
+  });
+
   it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {
     const { shop, sim, pass } = await start();
     sim.disks.isOffSiteDown = true;

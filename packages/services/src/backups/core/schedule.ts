@@ -137,8 +137,10 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
     stamp?.lineage !== readLineage(view, volume) && (isUrgent || isOlder(situation, replaced?.atMs, RETRY_MS));
   // The last backup is no restore point if its release had not been saved yet.
   const lacksRelease = stamp?.release === undefined && readStamp(view, volume).release !== undefined;
-  if (code === IN_TRANSIT || !(isReplaced || lacksRelease || (code !== undefined && code !== stamp?.code)))
-    return false;
+  // While it was not in use, another volume may have got the newest restore point, as in an upgrade that was rolled back.
+  const hasReturned = code !== undefined && (volume.backups.at(-1)?.atMs ?? Infinity) < scheduledMs;
+  const hasOtherCode = code !== undefined && code !== stamp?.code;
+  if (code === IN_TRANSIT || !(isReplaced || lacksRelease || hasReturned || hasOtherCode)) return false;
   return areUsersReady(situation, volume);
 }
 
