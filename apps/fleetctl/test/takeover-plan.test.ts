@@ -1,5 +1,5 @@
 // The plan of a takeover, on real directories. Docker's containers are made up.
-import { mkdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, realpath, symlink, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
@@ -23,12 +23,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   let root: string;
   /** What `docker diff` prints. */
   let changes: string;
+  /** The contents of the daemon's settings. */
+  let daemonJson: string;
   let address: string | undefined;
 
   beforeEach(async () => {
     const directory = await tempDir("plan");
     root = await realpath(directory.path);
     changes = "";
+    daemonJson = "";
     address = undefined;
     await write("compose.yaml", "name: shop\nservices:\n  web: {image: web, environment: {PASSWORD: $GIVEN}}\n");
     for (const path of ["uploads/photo", "site.conf", "docker/db/rows"]) await write(path, "data");
@@ -53,14 +56,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   ): Situation {
     const docker = new Computer("the server");
     const run = docker.run.bind(docker);
-    vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) =>
-      / diff /.test(script) ? changes : await run(script, ...rest),
-    );
+    vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) => {
+      if (script.includes("daemon.json")) return daemonJson;
+      return / diff /.test(script) ? changes : await run(script, ...rest);
+    });
     return {
       site: { project: "shop", docker, address } as Site,
       project: openProject(),
       docker: { containers: [containerOf("web", container)], others: [], volumes: new Map() },
-      replicas: [{ service: "web", index: 1, mounts, ports: [], ipv6Ports: [], proxiedPorts: [] }],
+      replicas: [{ service: "web", index: 1, mounts, ports: [], ipv6Ports: [], proxiedPorts: [], networks: [] }],
       volumes: [],
       forgetData: [],
       ...more,
@@ -101,6 +105,38 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(forgetData).toEqual(["plugin", "removed", "scratch", "shop-web-1"]);
     expect(message).toContain("would be lost: /etc/odd?[2J, /usr/gone (deleted). ");
     expect((await plan({ mounts }, ours, { forgetData })).steps).toHaveLength(4);
+  });
+
+  it("refuses a service that relies on a setting of the daemon, or on a restart policy that its file lacks", async () => {
+    daemonJson = '{"dns": ["192.0.2.53"], "no-new-privileges": false, "log-driver": "local"}';
+    const refusal = /Add restart: always.*the setting "dns": .*write dns: for them/s;
+    await expect(plan({ restart: "always" }, [])).rejects.toThrow(refusal);
+    await write("compose.yaml", "name: shop\nservices:\n  web: {image: web, restart: always, dns: 192.0.2.53}\n");
+    await expect(plan({ restart: "always" }, [])).resolves.toMatchObject({ copies: [] });
+  });
+
+  it("refuses to give two paths to one directory a copy each on another server", async () => {
+    address = "root@old.example";
+    await symlink("uploads", join(root, "files"));
+    const mounts = [mountOf(`${root}/uploads`, "/a"), mountOf(`${root}/files`, "/b")];
+    const ours = [dataAt("/a", "keelson/uploads"), dataAt("/b", "keelson/files")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow("share their files on the server");
+  });
+
+  it("refuses a directory that is no longer the one that the container has", async () => {
+    // This process stands for the container, since its /proc is a mount point.
+    const mountAtProc = (source: string) => plan({ pid: process.pid, mounts: [mountOf(source, "/proc")] }, []);
+    await expect(mountAtProc(`${root}/uploads`)).rejects.toThrow("was replaced after Docker had mounted it");
+    await expect(mountAtProc("/proc")).resolves.toMatchObject({ copies: [] });
+  });
+
+  it("refuses a directory in memory that nothing creates at the next boot", async () => {
+    await using directory = await mkdtempDisposable("/dev/shm/takeover-");
+    const { path } = directory;
+    const ours = [{ target: "/cache", kind: "machine", path } as const];
+    const mounts = [mountOf(path, "/cache")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow(`${path} is gone after a reboot`);
+    await expect(plan({ mounts }, ours, { forgetData: [path] })).resolves.toMatchObject({ copies: [] });
   });
 
   it("accepts directories, and files of the image whose owner has changed", async () => {
@@ -213,7 +249,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
 
   it.for<[Process, string[]]>([
     [{}, []],
-    [{ Env: ["PATH=/bin", "PASSWORD=secret", "HTTP_PROXY=http://proxy.example"] }, []],
+    [{ Env: ["PATH=/bin", "PASSWORD=secret", "HTTP_PROXY=http://proxy.example"] }, ["the variable HTTP_PROXY"]],
     [{ Env: ["PATH=/bin", "PASSWORD=other"] }, ["the variable PASSWORD"]],
     [{ Env: ["PATH=/bin", "LOGIN=on"] }, ["the variable PASSWORD", "the variable LOGIN"]],
     [{ Cmd: ["serve", "--password=secret"], User: "app" }, ["its command", "its user"]],

@@ -13,6 +13,7 @@ export {
   FILES_MAX,
   type FileEntries,
   LIST_MAX,
+  listNetworks,
   METADATA_KEY,
   Membership,
   NETWORKS_MAX,

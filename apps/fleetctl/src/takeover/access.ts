@@ -18,7 +18,8 @@ import {
   readNftablesRules,
 } from "./firewall-rules.ts";
 import type { DockerContainer } from "./inventory.ts";
-import { listNeighbours, listSuccessions } from "./matching.ts";
+import { listSuccessions } from "./matching.ts";
+import { checkNetworks } from "./networks.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
 import type { Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
@@ -49,7 +50,7 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const successions = listSuccessions(replicas, docker.containers);
   const moving = successions.map(({ container }) => container);
   const leftOut = docker.containers.filter(({ service }) => project.leftOut.has(service));
-  checkNetworks(situation, moving, findings);
+  checkNetworks(situation, findings);
   if (docker.containers.every(({ attachments, ports }) => attachments.length + ports.length === 0)) return;
 
   const isElsewhere = site.address !== undefined;
@@ -68,18 +69,6 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
       `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Add the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
     );
   if (isElsewhere && moving.some(isPublic)) checkCopiedRules(theirs, ours, findings);
-}
-
-function checkNetworks({ docker }: Situation, moving: readonly DockerContainer[], findings: Findings): void {
-  for (const { container, network, other } of listNeighbours(docker.containers, docker.others))
-    findings.refuse(
-      `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
-    );
-  for (const container of moving)
-    for (const { name, driver } of container.attachments.filter((network) => network.driver !== "bridge"))
-      findings.refuse(
-        `${container.name} has an address in the ${driver} network ${name}, which Keelson cannot keep. Publish its ports instead, or accept this with: docker network disconnect ${name} ${container.name}`,
-      );
 }
 
 /** The ingress replaces a proxy that is left out. It listens on the machine itself, so other rules apply to it. */

@@ -20,7 +20,7 @@ import {
 } from "./matching.ts";
 import { hasFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups } from "./record.ts";
-import { checkLinks, checkReadFiles } from "./same-files.ts";
+import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -39,6 +39,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   const { pairs, others, conflicts } = matchData(replicas, docker.containers, docker.volumes);
   const { copies, inPlace } = await planPairs(situation, pairs, findings);
   await checkReadFiles(situation, pairs, findings);
+  await checkShared(situation, pairs, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
   checkVolumesByPath(situation, inPlace, findings);
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);

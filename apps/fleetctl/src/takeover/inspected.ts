@@ -45,6 +45,7 @@ export interface InspectedNetwork {
   readonly Name: string;
   readonly Driver: string;
   readonly EnableIPv6: boolean;
+  readonly Internal?: boolean;
   readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] | null };
   readonly Options: Texts;
 }

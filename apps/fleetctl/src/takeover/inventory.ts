@@ -28,6 +28,9 @@ export interface DockerNetwork {
   readonly bridge: string;
   readonly subnets: readonly string[];
   readonly hasIpv6: boolean;
+  /** Whether it leads nowhere else, and whether it keeps its own containers apart. */
+  readonly isInternal?: boolean;
+  readonly isIsolating?: boolean;
   /** Where it publishes a port that names no address. Default: on all addresses. */
   readonly address: string | undefined;
 }
@@ -111,7 +114,7 @@ function locateVolume({ Driver, Mountpoint, Options }: InspectedVolume): string 
   return /\br?bind\b/.test(o) ? device : undefined;
 }
 
-function describeNetwork({ Id, Name, Driver, EnableIPv6, IPAM, Options }: InspectedNetwork): DockerNetwork {
+function describeNetwork({ Id, Name, Driver, EnableIPv6, Internal, IPAM, Options }: InspectedNetwork): DockerNetwork {
   const address = Options?.["com.docker.network.bridge.host_binding_ipv4"];
   return {
     name: Name,
@@ -119,6 +122,8 @@ function describeNetwork({ Id, Name, Driver, EnableIPv6, IPAM, Options }: Inspec
     bridge: Options?.["com.docker.network.bridge.name"] ?? `br-${Id.slice(0, 12)}`,
     subnets: (IPAM.Config ?? []).map(({ Subnet }) => Subnet).filter((subnet) => !subnet.includes(":")),
     hasIpv6: EnableIPv6,
+    isInternal: Internal === true,
+    isIsolating: Options?.["com.docker.network.bridge.enable_icc"] === "false",
     address: address === "0.0.0.0" ? undefined : address,
   };
 }

@@ -2,8 +2,10 @@
 import { nameOf, type Project } from "@keelson/compose";
 import { CommandError } from "../io.ts";
 import { checkAccess, isPublic } from "./access.ts";
+import { checkDaemonSettings } from "./daemon-settings.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
+import { checkHostPaths } from "./host-paths.ts";
 import { checkDockerHostNames, checkGateways } from "./identity.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { explainLooseFiles, listLooseFiles, readChanges } from "./loose-files.ts";
@@ -22,7 +24,9 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   const findings = new Findings();
   checkContainers(situation, findings);
   await checkSettings(situation, findings);
+  await checkDaemonSettings(situation, findings);
   const data = await planData(situation, findings);
+  await checkHostPaths(situation, findings);
   await checkLooseFiles(situation, findings);
   await checkDockerHostNames(situation, findings);
   await checkGateways(situation, findings);
@@ -56,18 +60,23 @@ export function requireContainers(site: Site, project: Project, docker: DockerPr
 /** The exit codes after SIGKILL and SIGTERM. */
 const STOPPED_CODES = [137, 143];
 
+const restartsAlways = ({ restart }: DockerContainer): boolean => restart === "always" || restart === "unless-stopped";
+
 /** Reports whether a container is stopped, and is not a task that has finished. */
 const isHeldBack = (container: DockerContainer): boolean =>
   !container.isRunning &&
-  (/^(?:always|unless-stopped)$/.test(container.restart) ||
-    STOPPED_CODES.includes(container.exitCode) ||
-    isPublic(container));
+  (restartsAlways(container) || STOPPED_CODES.includes(container.exitCode) || isPublic(container));
 
 function checkContainers({ project, docker, replicas }: Situation, findings: Findings): void {
   const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
   if (successors.some(({ isRunning }) => isRunning))
     for (const { name } of successors.filter(isHeldBack))
       findings.refuse(`${name} is stopped, but its service would start. Start it, or give the service a profile`);
+  for (const { name, restart, service } of successors.filter(restartsAlways)) {
+    const definition = project.services.get(service);
+    if ((definition?.peek("restart") ?? definition?.peek("deploy")?.peek("restart_policy")) === undefined)
+      findings.refuse(`Docker restarts ${name}, but the file does not say so. Add restart: ${restart} to its service`);
+  }
   for (const { name, isRunning, isOneOff, service } of docker.containers) {
     if (!isOneOff && replicas.some((replica) => replica.service === nameOf(service))) continue;
     if (isRunning && isOneOff)

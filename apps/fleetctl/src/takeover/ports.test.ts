@@ -20,7 +20,7 @@ type Case = [title: string, docker: Partial<DockerContainer>, file: Partial<NewR
 
 function compare([, docker, file, surroundings]: Case): Findings {
   const findings = new Findings();
-  const empty = { service: "web", index: 1, mounts: [], ports: [], ipv6Ports: [], proxiedPorts: [] };
+  const empty = { service: "web", index: 1, mounts: [], ports: [], ipv6Ports: [], proxiedPorts: [], networks: [] };
   comparePorts(
     { container: containerOf("web", docker), replica: { ...empty, ...file }, isSurplus: false },
     { hasIpv6: true, isElsewhere: false, networks: [NETWORK], ...surroundings },

@@ -1,7 +1,14 @@
 // Describes our containers for the comparison with Docker's. These functions are pure.
 import { posix } from "node:path";
 import { nameOf, type Project } from "@keelson/compose";
-import { type Definition, listUnnamedTargets, listVolumes, serviceName } from "@keelson/services/definition";
+import {
+  type Definition,
+  listNetworks,
+  listUnnamedTargets,
+  listVolumes,
+  type Membership,
+  serviceName,
+} from "@keelson/services/definition";
 import {
   containerMounts,
   parseUnitName,
@@ -42,6 +49,7 @@ export interface NewReplica extends Replica {
   /** The TCP ports that also open to IPv6 clients, and those that the cluster's proxy serves. */
   readonly ipv6Ports: readonly number[];
   readonly proxiedPorts: readonly number[];
+  readonly networks: readonly Membership[];
 }
 
 /** Returns the mount points of the secrets, the configs and the time zone. */
@@ -92,6 +100,7 @@ export function listReplicas(project: Pick<Project, "name" | "services">, defini
       ports: publishedPorts(options),
       ipv6Ports: (settings.ipv6Ports ?? []).map(({ port }) => port),
       proxiedPorts: settings.listeners.map(({ port }) => port),
+      networks: listNetworks(definition),
     };
   });
 }

@@ -70,3 +70,21 @@ export async function checkLinks({ site, docker }: Comparison, { ofDocker, ofKee
         );
     }
 }
+
+/** Between two servers, each path is copied by itself. So two paths to the same files would stop sharing them. */
+export async function checkShared({ site }: Comparison, pairs: readonly Pair[], findings: Findings): Promise<void> {
+  if (site.address === undefined) return;
+  const resolved = await Array.fromAsync(pairs, async ({ ofDocker, ofKeelson }) => ({
+    theirs: (await probe(site.docker, ofDocker)).path,
+    ours: (await probe(THIS_MACHINE, ofKeelson)).path,
+  }));
+  for (const [i, outer] of resolved.entries()) {
+    for (const [j, inner] of resolved.entries()) {
+      const isInside = inner.theirs === outer.theirs ? j > i : isBelow(inner.theirs, outer.theirs);
+      if (!isInside || inner.ours === outer.ours + inner.theirs.slice(outer.theirs.length)) continue;
+      findings.refuse(
+        `${outer.ours} and ${inner.ours} would be separate here, but they share their files on ${site.docker.name}, in ${inner.theirs}. Write both mounts in the same way and without symbolic links, and apply that change under Docker first`,
+      );
+    }
+  }
+}

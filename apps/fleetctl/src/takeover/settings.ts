@@ -9,9 +9,6 @@ import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
 import type { Comparison } from "./situation.ts";
 
-/** Docker's client gives these to each container if its own settings have a proxy. */
-const OF_CLIENT = /^(?:https?|ftp|no|all)_proxy$/i;
-
 export async function checkSettings(
   { site, project, docker, replicas }: Comparison,
   findings: Findings,
@@ -26,7 +23,7 @@ export async function checkSettings(
     const changed = service === undefined || image === undefined ? [] : listChanges(service, process, image ?? {});
     if (changed.length > 0)
       findings.refuse(
-        `${name} differs from the files here in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, recreate the container with docker compose first`,
+        `${name} differs from the files here in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. Proxy variables from Docker's own settings belong in the file. If you want the change, recreate the container with docker compose first`,
       );
   }
 }
@@ -64,8 +61,7 @@ function listChangedVariables(service: Service, present: Process, image: Process
     else wanted.set(name, node.text);
   const found = readVariables(present);
   const names = new Set([...wanted.keys(), ...found.keys()]);
-  const isAddedByClient = (name: string) => OF_CLIENT.test(name) && !given.has(name);
-  return [...names].filter((name) => wanted.get(name) !== found.get(name) && !isAddedByClient(name));
+  return [...names].filter((name) => wanted.get(name) !== found.get(name));
 }
 
 function hasOtherCommand(service: Service, present: Process, image: Process): boolean {

@@ -19,7 +19,7 @@ import { explainLooseFiles, listLayerFiles } from "./loose-files.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { hasRunSince, readRecord, type TakeoverRecord } from "./record.ts";
-import { checkLinks, checkReadFiles } from "./same-files.ts";
+import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import { lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Comparison } from "./situation.ts";
@@ -130,6 +130,7 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     await checkReadFiles(comparison, pairs, findings);
     await checkProjectFiles(comparison, [...copies.values()], findings);
   }
+  await checkShared(comparison, pairs, findings);
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")

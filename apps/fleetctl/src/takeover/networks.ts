@@ -1,0 +1,55 @@
+// Checks that each container reaches the same containers and hosts after a takeover.
+import type { Findings } from "./findings.ts";
+import { listNeighbours, listSuccessions, type Succession } from "./matching.ts";
+import type { NewReplica } from "./replicas.ts";
+import type { Situation } from "./situation.ts";
+
+type Member = Succession<NewReplica>;
+
+export function checkNetworks({ docker, replicas }: Situation, findings: Findings): void {
+  for (const { container, network, other } of listNeighbours(docker.containers, docker.others))
+    findings.refuse(
+      `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
+    );
+  const moving = listSuccessions(replicas, docker.containers);
+  for (const { container } of moving)
+    for (const { name, driver } of container.attachments.filter((network) => network.driver !== "bridge"))
+      findings.refuse(
+        `${container.name} has an address in the ${driver} network ${name}, which Keelson cannot keep. Publish its ports instead, or accept this with: docker network disconnect ${name} ${container.name}`,
+      );
+  // The others use the network of the host or of another container, or Docker's bridge without names.
+  const members = moving.filter(({ container }) => container.networks.length > 0);
+  for (const [i, member] of members.entries()) {
+    checkInternal(member, members, findings);
+    for (const other of members.slice(i + 1)) checkPair(member, other, findings);
+  }
+}
+
+/** A file that calls a network `external` does not say how somebody has created it. */
+function checkInternal({ container, replica }: Member, all: readonly Member[], findings: Findings): void {
+  const [network] = container.attachments;
+  if (network === undefined || !container.attachments.every(({ isInternal }) => isInternal)) return;
+  const declared = all.flatMap((member) => member.replica.networks);
+  const isInternal = ({ name }: { name: string }) => declared.some((one) => one.name === name && one.isInternal);
+  if (replica.networks.every(isInternal)) return;
+  findings.refuse(
+    `${container.name} cannot reach other hosts, because Docker's network ${network.name} is internal, but the file does not say so. In the file, give that network "name: ${network.name}" and "internal: true" instead of "external: true"`,
+  );
+}
+
+function checkPair(a: Member, b: Member, findings: Findings): void {
+  const listOurs = ({ replica }: Member) => replica.networks.map(({ name }) => name);
+  const willMeet = listOurs(a).some((name) => listOurs(b).includes(name));
+  const shared = a.container.attachments.filter(({ name }) => b.container.networks.includes(name));
+  const meets = shared.some(({ isIsolating }) => isIsolating !== true);
+  if (meets === willMeet) return;
+  const pair = `${a.container.name} and ${b.container.name}`;
+  if (meets)
+    findings.refuse(
+      `${pair} share Docker's network ${shared[0]?.name}, but no network in the file. Add one to the file, or use docker network disconnect`,
+    );
+  else
+    findings.refuse(
+      `Docker keeps ${pair} apart, but they share a network in the file. Give them separate networks there, or connect them under Docker`,
+    );
+}
