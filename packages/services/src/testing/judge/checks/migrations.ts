@@ -9,7 +9,7 @@ import { hasFlag, type Service } from "../script.ts";
 
 const MIGRATION = "migrate";
 
-const needsMigration = ({ keys }: Service): boolean => keys.after?.includes(MIGRATION) === true;
+export const needsMigration = ({ keys }: Service): boolean => keys.after?.includes(MIGRATION) === true;
 
 export class MigrationCheck implements Check {
   readonly #cluster: Cluster;

@@ -8,7 +8,7 @@ import { type Check, isProjectRestore, listDoomed, type Model, type Rest, type T
 import { describeCode, isServing, listReplicas, listServers, type Observation } from "../observation.ts";
 import { demand } from "../promises.ts";
 import { hasFlag, readWord } from "../script.ts";
-import type { MigrationCheck } from "./migrations.ts";
+import { type MigrationCheck, needsMigration } from "./migrations.ts";
 
 /** What the typed commands mean for one service. A missing field is not known. */
 interface Expectation {
@@ -17,6 +17,8 @@ interface Expectation {
   isStopped?: boolean;
   /** The last version that has served. */
   fallback?: number;
+  /** Whether it has been deployed since that version served. */
+  hasNewerCode?: boolean;
   /** Whether the user has asked not to revert its last deploy. */
   isLeftAlone?: boolean;
 }
@@ -43,6 +45,10 @@ export class ReplicaCheck implements Check {
     for (const name of listDoomed(typed)) this.#expectations.delete(name);
     for (const service of command.file) {
       const expected = this.#expect(service.name);
+      // The last version is taken to fit the migration of the next release. For a later one, it must still be serving.
+      if (expected.hasNewerCode && needsMigration(service) && listReplicas(before, service.name).length === 0)
+        expected.fallback = undefined;
+      expected.hasNewerCode = true;
       const count = readNumber(service, "replicas");
       if (count !== undefined) expected.counts?.push(count);
       expected.isStopped = false;
@@ -76,6 +82,7 @@ export class ReplicaCheck implements Check {
       if (!isServing(now, name)) continue;
       expected.counts = [countWanted(status)];
       expected.fallback = listReplicas(now, name)[0]?.version;
+      expected.hasNewerCode = false;
     }
   }
 
