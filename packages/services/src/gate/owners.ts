@@ -9,7 +9,12 @@ import { checkIngressPorts } from "./ingress-ports.ts";
 import { finishReplacements, noteMoves, reinstate, undoFailedMoves } from "./moves.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
-/** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
+/**
+ * Refuses a command that claims what another service has. A revert takes it back instead, and so does the rollback of a
+ * service that has not handed it over yet.
+ *
+ * @throws ServiceError
+ */
 export function keepOneOwner(next: NextState): void {
   const proposals = [...next.proposals.values()];
   noteMoves(next);
@@ -66,7 +71,9 @@ function settle(next: NextState, claim: Claim, claimant: string, holder: string)
   const { wanted } = next.get(holder);
   const isOnlyKept = wanted.amendments?.hosts.some((place) => claimHost(place).subject === subject) === true;
   if (isOnlyKept) return giveUp(next, holder, subject, []);
-  if (next.author !== "controller") {
+  const isTakenBack =
+    next.author === "controller" || (next.author === "command" && stillAnswers(next, claimant, claim));
+  if (!isTakenBack) {
     const proposal = next.proposals.get(claimant) ?? { name: claimant };
     const remedy = next.author === "command" ? `. Deploy the earlier files instead, or destroy ${holder} first` : "";
     throw refusal(proposal, setting, `conflicts with the service ${holder}, which has ${subject}${remedy}`);
@@ -76,6 +83,12 @@ function settle(next: NextState, claim: Claim, claimant: string, holder: string)
   // No service can give up its own name.
   const isOwnName = findClaim(holder, wanted, subject)?.setting === "";
   giveUp(next, isOwnName ? claimant : holder, subject);
+}
+
+/** Reports whether a service has not handed a subject over yet, because its own deploy has not completed. */
+function stillAnswers({ view }: NextState, name: string, { subject }: Claim): boolean {
+  const record = view.listedService(name);
+  return isLive(record) && record.good !== undefined && findClaim(name, record.good, subject) !== undefined;
 }
 
 /** The ingress needs ports 80 and 443 as soon as any service has a host. @throws ServiceError */
