@@ -14,10 +14,10 @@ function combineRules(file: readonly Service[], { table }: Observation, without:
   return [...file.flatMap(listRules), ...others];
 }
 
-function listHostNames(now: Observation, service: string): string {
-  const status = now.services.get(service);
-  const urls = status === undefined ? [] : listEndpoints(status).filter((text) => text.startsWith("http"));
-  return [...new Set(urls.map((url) => new URL(url).host))].sort().join();
+/** Returns the host names at which visitors reach a service. It may also have asked for one that another service holds. */
+function listHostNames({ table }: Observation, service: string): string {
+  const rules = (table?.ingress?.hosts ?? []).filter((rule) => unqualify(rule.service) === service);
+  return [...new Set(rules.map(({ host }) => host))].sort().join();
 }
 
 /** Returns the hosts and paths that a service answers now, and that a deploy asks for again. */
