@@ -93,6 +93,8 @@ describe.skipIf(reason !== undefined)("a mirror", { timeout: scaled(2 * STEP_MS)
   });
 
   it("updates although that disk cannot store the new kernel", async () => {
+    // A machine refuses to look for an update until its health check after the boot has ended.
+    await machine.untilVersion("1.0.0");
     const initramfsInit = `${await readFile(join(ROOT, "image/initramfs/init"), "utf8")}# 2.0.0\n`;
     await releases.publish("2.0.0", { ...variant, initramfsInit });
     await machine.sh("osctl update check");
