@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import { createRequire } from "node:module";
 
 process.on("SIGTERM", () => process.exit());
+// @boundaries-ignore The image of this application has the package.
 const { Pool } = createRequire(import.meta.url)("pg");
 const password = readFileSync("/run/secrets/db-password", "utf8");
 const pool = new Pool({ host: "db", user: "postgres", database: "shop", password, max: 8 }).on("error", () => {});

@@ -9,6 +9,7 @@ const { RELEASE, DATABASE_HOST, API_KEY } = process.env;
 if (RELEASE === "exits") throw new Error("this release is broken");
 process.on("SIGTERM", () => process.exit());
 
+// @boundaries-ignore The image of this application has the package.
 const { Pool } = createRequire(import.meta.url)("pg");
 const password = readFileSync("/run/secrets/db-password", "utf8");
 const pool = new Pool({ host: DATABASE_HOST, user: "postgres", database: "shop", password, max: 2 }).on(

@@ -5,7 +5,9 @@ import { createRequire } from "node:module";
 
 // Debian's packages are only found by require.
 const load = createRequire(import.meta.url);
+// @boundaries-ignore The image of this application has the package.
 const { Client } = load("pg");
+// @boundaries-ignore The image of this application has the package.
 const { createClient } = load("redis");
 
 const password = readFileSync("/run/secrets/db-password", "utf8");

@@ -3,6 +3,7 @@ import { Etcd, type EtcdOptions } from "@keelson/etcd";
 
 // As the program does it.
 const heapAtRest = new URL("../../linux/src/heap-at-rest.ts", import.meta.url).href;
+// @boundaries-ignore The benchmark loads this module by its path.
 const heap = (await import(heapAtRest)) as Record<"compileOnlyHotCode" | "shrinkHeapAtRest", () => void>;
 heap.compileOnlyHotCode();
 heap.shrinkHeapAtRest();

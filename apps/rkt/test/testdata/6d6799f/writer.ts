@@ -5,6 +5,7 @@ import type * as Harness from "@keelson/pods/testing";
 
 const [checkout = ""] = process.argv.slice(2).map((path) => resolve(path));
 const harness = join(checkout, "packages/runtime/test/harness/machine.ts");
+// @boundaries-ignore This is the harness of the earlier release, in its own clone.
 const { PodMachine, makeBoxLayout } = (await import(harness)) as typeof Harness;
 
 const IMAGE = "localhost/box:1";
