@@ -138,7 +138,7 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
       operation.kind === "move"
         ? volumes.map((one) => findSize(view, one) ?? 0)
         : restores.map(({ backup }) => backup.sizeBytes);
-    // Whoever recovers a cluster to an earlier time does not want the data that has survived on its machines.
+    // A recovery to an earlier time gives up the data that has survived on the machines.
     const isRequested = operation.cause === "user" || operation.request.atMs !== undefined;
     const isInPlace = isRequested && volumes[0]?.machineId === targetId;
     const sizeBytes = sizes.reduce((sum, size) => sum + size, 0);
