@@ -64,6 +64,7 @@ const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];
 const ALL_PACKAGES = [...VM_PACKAGES, ...SYSTEMD_PACKAGES, ...LOADER_PACKAGES, ...DIST_PACKAGES, ...UPSTREAM_PACKAGES];
 // Programs that only tests run. The browser opens the web page: 100 MB to download, 300 MB installed.
 const TEST_PACKAGES = [
+  "btrfs-progs",
   "chromium-headless-shell",
   "curl",
   "fish",
