@@ -48,8 +48,9 @@ export function listChanges(service: Service, present: Process, image: Process):
   const changed = listChangedVariables(service, present, image).map((name) => `the variable ${name}`);
   if (hasOtherCommand(service, present, image)) changed.push("its command");
   // An empty user is the default one.
-  const user = service.peek("user")?.text || image.User || "";
-  if (user !== (present.User ?? "")) changed.push("its user");
+  const wantedUser = service.peek("user")?.text || image.User || undefined;
+  const presentUser = present.User || undefined;
+  if (wantedUser !== presentUser) changed.push("its user");
   return changed;
 }
 
