@@ -54,7 +54,9 @@ it("restores a project in place, and keeps the previous data for a week", async 
   const { shop, sim, now, versions } = await start();
   const atMs = now();
   await shop.deploy(describeShop(2));
-  const backup = /restore shop --in-place --id (\w+)$/.exec((await shop.restore({ atMs, isInPlace: true })) ?? "")?.[1];
+  const message = await shop.restore({ atMs, isInPlace: true });
+  const backup = message?.match(/restore shop --in-place --id (\w+)$/)?.[1];
+  expect(backup).toBeDefined();
   expect(await versions()).toBe("v1 on 1");
   for (const volume of ["shop", "shop_db"]) await expect(shop.restore({ volume }, "undoVolume")).rejects.toThrow();
   await sim.skip(6 * DAY_MS);
@@ -68,7 +70,9 @@ it("returns all volumes from a restore in place in which one of them was saved l
   await sim.skip(3 * DAY_MS);
   const isOfDatabase = ({ path }: { path: string }) => path.endsWith("/shop_db");
   sim.disks.onTask = ({ task }) => (task.type === "backup" && task.volumes.some(isOfDatabase) ? 20_000 : 200);
-  const backup = /--in-place --id (\w+)$/.exec((await shop.restore({ atMs, isInPlace: true })) ?? "")?.[1];
+  const message = await shop.restore({ atMs, isInPlace: true });
+  const backup = message?.match(/--in-place --id (\w+)$/)?.[1];
+  expect(backup).toBeDefined();
   const saved = sim.volume("shop_uploads").backups.find(({ replacedMs }) => replacedMs !== undefined);
   const { plan } = await shop.operator.call("planRestore", { volume: "shop", backup, isInPlace: true });
   expect(plan.join("\n")).toMatch(new RegExp(`shop_uploads returns to .*the backup ${saved?.id}`));
