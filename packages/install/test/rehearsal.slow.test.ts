@@ -112,7 +112,8 @@ for (const [type, make, damage] of [
   });
 }
 
-it.skipIf(findProgram("mkfs.xfs") === undefined)("finds a damaged XFS in a partition that has grown", async () => {
+it("finds a damaged XFS in a partition that has grown", async ({ skip }) => {
+  skip(findProgram("mkfs.xfs") === undefined, "mkfs.xfs is not installed");
   const script = `mkfs.xfs -q disk; truncate -s +77M disk; ${zero("4K")}`;
   await expect(rehearse(script, formatting("DISK", "format: xfs"), true)).rejects.toThrow("a damaged xfs file system");
 });
