@@ -294,6 +294,29 @@ it.each([
   expect(warnAboutAccess(buildRules("web", parse(before)), buildRules("web", parse(after)), ["web"])).toEqual(expected);
 });
 
+it.each(["*.a *.a/admin:ann x.a", "*.a *.a/admin:ann x.a:bob", "*.a/admin:10.0.0.1 x.a:ann"])(
+  "refuses the hosts %j, since one leads around a list of its wildcard",
+  (text) => {
+    expect(() => new TestCluster().deploy(define("web", text))).toThrow("Add Host=x.a/admin, with the lists");
+  },
+);
+
+it.each([
+  ["*.a *.a/admin:ann x.a x.a/admin:ann", "ann"],
+  ["*.a *.a/admin:ann x.a x.a/admin:off", "everybody"],
+  ["*.a *.a/admin:ann x.a:ann", "ann"],
+  ["*.a:ann x.a", "everybody"],
+])("accepts the hosts %j", (text, expected) => {
+  expect(listUsers(new TestCluster().run(define("web", text)), "x.a/admin")).toBe(expected);
+});
+
+it("accepts a further deploy of a service whose host already leads around a list of its wildcard", () => {
+  const cluster = new TestCluster().run(define("web", "*.a"));
+  const wanted = { ...cluster.read().wanted, settings: parse("*.a *.a/admin:ann x.a") };
+  cluster.update({ wanted, good: wanted });
+  expect(listUsers(cluster.run(define("web", "*.a *.a/admin:ann x.a", 2)), "y.a/admin")).toBe("ann");
+});
+
 it("warns when a path that release 0.5.0 left open begins to inherit a list", () => {
   const before = buildRules("web", parse("a:ann a/hook", { withoutLogin: undefined }));
   expect(warnAboutAccess(before, buildRules("web", parse("a:ann a/hook")), ["web"])).toEqual([

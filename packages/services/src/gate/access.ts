@@ -16,6 +16,7 @@ import { namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { checkNotCutOff } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
+import { checkHiddenPaths } from "./hidden-paths.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
@@ -31,6 +32,7 @@ export function keepAccessRestricted(next: NextState): void {
   protectOldCode(next);
   if (differences.length === 0) return;
   checkNotCutOff(next);
+  if (next.author === "deploy") checkHiddenPaths(next);
   keepHostsRestricted(next, differences);
   keepMaintenancePages(next, differences);
 }

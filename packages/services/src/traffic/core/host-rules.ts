@@ -219,7 +219,7 @@ function addShadowed(rules: readonly HostRule[], records: readonly ServiceRecord
   });
 }
 
-const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
+export const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
 
 /**
  * Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard.
