@@ -214,6 +214,20 @@ it("does not point an open port at an application that has gained a password", (
   expect(cluster.read().wanted.settings.listeners).toEqual([]);
 });
 
+it("returns a listener to its earlier target only if the container has given that port up", () => {
+  const listen = (target: number, declared: readonly number[]) => {
+    const ports = declared.map((port) => ({ port, isHttp: false }));
+    const proposal = propose({ ports }, { network: "bridge" });
+    return { ...proposal, settings: { ...proposal.settings, listeners: [{ port: 9000, target }] } };
+  };
+  const hidden = new TestCluster().run(listen(8080, [8080, 9090]));
+  expect(() => hidden.restore(listen(9090, [8080, 9090]))).toThrow("would lead port 9000 to port 9090");
+
+  const renumbered = new TestCluster().run(listen(8080, [8080]));
+  renumbered.restore(listen(9090, [9090]));
+  expect(renumbered.read().wanted.settings.listeners).toEqual([{ port: 9000, target: 9090 }]);
+});
+
 it("refuses to bring back a service that its caller could no longer reach", () => {
   const container = (name: string, networks?: Settings["networks"]) =>
     propose({ name, networks }, { network: "bridge" });
