@@ -52,7 +52,10 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
   const isAllClosed = members.every(
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
-  const source = closed.find(hasPlace) ?? (isAllClosed && next.author === "command" ? closed[0] : undefined);
+  const ofProject = isAllClosed && next.author === "command" ? closed[0] : undefined;
+  // A deploy can rename a service and its host together.
+  const pruned = next.listOrphans().find(({ maintenance }) => maintenance !== undefined);
+  const source = closed.find(hasPlace) ?? ofProject ?? (next.author === "deploy" ? pruned : undefined);
   const isReturning = next.author === "command" && !members.some(({ name }) => name === service.name);
   const own = isReturning ? recallExposure(next.view, service.wanted.runtime.project, service.name) : undefined;
   return source?.maintenance ?? own?.maintenance;

@@ -161,6 +161,14 @@ it("shows the maintenance page also at a path that another service takes over", 
   expect(visit("shop.test", "/admin")).toBe("the maintenance page");
 });
 
+it("keeps the maintenance page when a service and its host are renamed together", async () => {
+  const { deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await setPage("shop-web", PAGE);
+  await deploy(define("site", 1, { hosts: [WWW] }));
+  expect(visit("www.test")).toBe("the maintenance page");
+});
+
 it("does not bring back a maintenance page that has ended after a rename", async () => {
   const { deploy, rollBack, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));
