@@ -89,6 +89,11 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect((await plan({ mounts }, ours, { skipsBackup: true })).backups).toEqual([]);
   });
 
+  it("refuses to move a directory of the host, as when ~ means another user's home", async () => {
+    const mounts = [mountOf(`${root}/uploads`, "/uploads")];
+    await expect(plan({ mounts }, [dataAt("/uploads", "root/uploads")])).rejects.toThrow(`write ${root}/uploads in`);
+  });
+
   it("refuses data that would stay behind, until the user names it", async () => {
     const mounts = [
       mountOf("plugin", "/a", { source: undefined }),

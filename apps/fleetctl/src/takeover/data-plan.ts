@@ -1,4 +1,5 @@
 // Decides for each of Docker's mounts whether it is copied, used in place, left out or refused.
+import { posix } from "node:path";
 import { readMountTable } from "@keelson/host/proc";
 import { overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
@@ -56,6 +57,10 @@ export async function planData(situation: Situation, findings: Findings): Promis
   return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
 }
 
+/** Reports whether both sides of a pair are paths that the user has chosen, rather than volumes. */
+const isBetweenHostPaths = ({ name, ofKeelson }: Pair): boolean =>
+  name.startsWith("/") && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY));
+
 /** Decides for each pair whether its data is copied, is used in place, or needs neither. */
 async function planPairs(situation: Situation, pairs: readonly Pair[], findings: Findings) {
   const { site, docker, forgetData } = situation;
@@ -75,6 +80,10 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
     else if (from.kind === "missing") findings.plan(`create ${ofKeelson}, since ${name} does not exist yet`);
     else if (hasFiles(to) && forgetData.includes(name))
       findings.plan(`use the cluster's ${ofKeelson} in place of ${name}`);
+    else if (site.address === undefined && isBetweenHostPaths(pair))
+      findings.refuse(
+        `Docker has mounted ${name}, but the file now means ${ofKeelson}. If that is because of ~ or a variable, write ${name} in the file. If you have changed the path, run docker compose up -d first`,
+      );
     else {
       copies.push(planCopy(situation, pair, from, to, findings));
       await checkLinks(situation, pair, findings);
