@@ -10,21 +10,30 @@ export function findDependencies(view: ServiceView, name: string): readonly stri
   return readOwn(listStoredReleases(view, project).at(-1)?.services ?? {}, name)?.dependsOn;
 }
 
+/** The services of a command, whose dependencies replace the recorded ones. */
+type Planned = readonly { readonly name: string; readonly dependsOn?: readonly string[] }[];
+
 /** Returns the given services, and all that they need directly or through others. */
-export function addDependencies(view: ServiceView, names: readonly string[]): Set<string> {
+export function addDependencies(view: ServiceView, names: readonly string[], planned: Planned = []): Set<string> {
   const found = new Set(names);
-  for (const name of found) for (const next of findDependencies(view, name) ?? []) found.add(next);
+  for (const name of found) {
+    const direct = planned.find((one) => one.name === name)?.dependsOn ?? findDependencies(view, name) ?? [];
+    for (const next of direct) found.add(next);
+  }
   return found;
 }
 
 /** Returns the services that one needs, directly or through others. Services that need each other have no order. */
-export const listPrerequisites = (view: ServiceView, name: string): string[] =>
-  [...addDependencies(view, [name])].filter((other) => !addDependencies(view, [other]).has(name));
+export const listPrerequisites = (view: ServiceView, name: string, planned: Planned = []): string[] =>
+  [...addDependencies(view, [name], planned)].filter((other) => !addDependencies(view, [other], planned).has(name));
 
 /** Sorts services so that each comes after all that it needs. */
-export function sortForStart(view: ServiceView, names: readonly string[]): string[] {
-  const depths = new Map(names.map((name) => [name, addDependencies(view, [name]).size]));
-  return names.toSorted((a, b) => (depths.get(a) ?? 0) - (depths.get(b) ?? 0));
+export function sortForStart<Service extends Planned[number]>(
+  view: ServiceView,
+  services: readonly Service[],
+): Service[] {
+  const depths = new Map(services.map((one) => [one, addDependencies(view, [one.name], services).size]));
+  return services.toSorted((a, b) => (depths.get(a) ?? 0) - (depths.get(b) ?? 0));
 }
 
 /** Reports whether other services need a service while it needs none, as with a database. */

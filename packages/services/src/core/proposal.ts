@@ -28,10 +28,12 @@ export interface Proposal {
   readonly entrypointWords?: number;
   /** For the history. Default: what has changed. */
   readonly cause?: string;
+  /** The rollouts that it waits for. Default: those of the services that it needs. */
   readonly after?: readonly string[];
   /** See `Definition.dependsOn`. Default: as before. */
   readonly dependsOn?: readonly string[];
   readonly afterStart?: readonly string[];
+  /** Default: whether it comes from a Compose file. */
   readonly reliesOnRestarts?: boolean;
   readonly isOneOff?: boolean;
   /** Whether a restart discards the files of the containers. */

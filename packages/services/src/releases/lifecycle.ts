@@ -6,7 +6,7 @@ import { ServiceError, type ServiceRecord, TRANSACTION_SERVICES_MAX } from "@kee
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import { isPartOf } from "../core/catalog.ts";
-import { addDependencies, listPrerequisites, sortForStart } from "../core/dependencies.ts";
+import { addDependencies, sortForStart } from "../core/dependencies.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { hasFailedForGood } from "../replicas/core/rollout/ends.ts";
 import { commit, describeResult, joinResults, readCircumstances } from "./commit.ts";
@@ -56,7 +56,8 @@ function choose(parts: Parts, project: string, names: readonly string[] | undefi
   const foreign = names?.find((name) => !members.includes(name));
   if (foreign !== undefined) throw new ApiError(404, `the project ${project} has no service ${foreign}`);
   if (members.length === 0) throw new ApiError(404, `project ${project} does not exist`);
-  return sortForStart(parts.view, [...new Set(names ?? members)]).map((name) => existing(parts, name));
+  const records = Array.from(new Set(names ?? members), (name) => existing(parts, name));
+  return sortForStart(parts.view, records);
 }
 
 /** `POST /projects/<name>/stop`. */
@@ -85,11 +86,9 @@ async function adjust(
   planBatch: typeof planStart,
   fields: Pick<Proposal, "cause" | "isRecreating">,
 ): Promise<ChangesEntity> {
-  const propose = async ({ name, wanted }: ServiceRecord): Promise<Proposal> => ({
+  const propose = async ({ name }: ServiceRecord): Promise<Proposal> => ({
     ...(await storedProposal(parts, name)),
     ...fields,
-    after: listPrerequisites(parts.view, name),
-    reliesOnRestarts: wanted.runtime.compose !== undefined,
   });
   const done: ChangesEntity[] = [];
   for (let first = 0; first < records.length; first += TRANSACTION_SERVICES_MAX) {

@@ -14,6 +14,7 @@ import {
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "../api/entities.ts";
+import { sortForStart } from "../core/dependencies.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
 import { instancesOf } from "../core/units.ts";
 import { commit, describeResult, readCircumstances } from "../releases/commit.ts";
@@ -38,10 +39,10 @@ function usersOf(view: ServiceView, name: string): ServiceRecord[] {
 const hasOtherValue = ({ runtime }: Spec, name: string, content: string): boolean =>
   runtime.secrets.some((one) => one.name === name && one.content !== content);
 
-/** Returns the services that are asked to run with another value of a secret. */
+/** Returns the services that are asked to run with another value of a secret. Each comes after those that it needs. */
 function outdatedUsers(view: ServiceView, name: string, content: string): string[] {
   const outdated = usersOf(view, name).filter(({ wanted }) => hasOtherValue(wanted, name, content));
-  return outdated.map((record) => record.name);
+  return sortForStart(view, outdated).map((record) => record.name);
 }
 
 /** A service that has never succeeded has no good spec, but can have replicas of earlier attempts. */

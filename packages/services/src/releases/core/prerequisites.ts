@@ -1,7 +1,7 @@
 // Adds what the rollout of a changed service must wait for, and what it must tolerate.
 
 import { planDeployBackup } from "../../backups/core/deploys.ts";
-import { findDependencies } from "../../core/dependencies.ts";
+import { listPrerequisites } from "../../core/dependencies.ts";
 import { adoptCurrentDefaults } from "../../core/older-versions.ts";
 import type { Change, Proposal } from "../../core/proposal.ts";
 import { isMigration } from "../../core/revisions.ts";
@@ -45,7 +45,7 @@ function enableBackups(next: NextState, name: string, skipsBackup: boolean): voi
 
 /** The record may still wait for something, since scaling or a restart continues the deploy that is under way. */
 function awaitDependencies(next: NextState, proposal: Proposal, started: readonly string[]): void {
-  const { name, after = [], afterStart = [] } = proposal;
+  const { name, after = listAwaited(next, name), afterStart = [] } = proposal;
   // In a command of several transactions, an earlier service may have failed by now.
   const isUnderway = (other: string) => next.find(other)?.phase === "deploying" || started.includes(other);
   const { wanted, good } = next.get(name);
@@ -57,20 +57,19 @@ function awaitDependencies(next: NextState, proposal: Proposal, started: readonl
   if (newcomers.length > 0) next.update(name, { afterStart: newcomers });
 }
 
+/** Returns the order of a stored revision, which no file gives. A rollback does not wait for deploys outside of it. */
+function listAwaited(next: NextState, service: string): string[] {
+  const { together } = next.consent;
+  const isInCommand = (name: string) => together === undefined || together.some((one) => one.name === name);
+  return listPrerequisites(next.view, service, together).filter(isInCommand);
+}
+
 /** Returns the migrations that a service needs through other services, which may be unchanged and so not wait. */
 function listMigrations(next: NextState, service: string): string[] {
-  const listDirect = (name: string) =>
-    next.consent.together?.find((one) => one.name === name)?.dependsOn ?? findDependencies(next.view, name) ?? [];
-  const listNeeded = (first: string) => {
-    const names = new Set([first]);
-    for (const name of names) for (const other of listDirect(name)) names.add(other);
-    return names;
-  };
-  const isAwaited = (name: string) => {
+  return listPrerequisites(next.view, service, next.consent.together).filter((name) => {
     const record = next.find(name);
-    return record !== undefined && isMigration(record.wanted) && !listNeeded(name).has(service);
-  };
-  return [...listNeeded(service)].filter(isAwaited);
+    return record !== undefined && isMigration(record.wanted);
+  });
 }
 
 /** The first revision of a service replaces the units of `fleetctl start` that have its name. */
@@ -83,9 +82,10 @@ function takeOverUnits(next: NextState, proposal: Proposal): void {
 }
 
 /** A Compose service may exit and restart until its database is up, in its first deploy or while that is replaced. */
-function tolerateExits(next: NextState, { name, reliesOnRestarts }: Proposal, changes: readonly Change[]): void {
+function tolerateExits(next: NextState, proposal: Proposal, changes: readonly Change[]): void {
+  const { name, runtime, reliesOnRestarts = runtime.compose !== undefined } = proposal;
   const { good, after, takeover } = next.get(name);
-  if (reliesOnRestarts !== true || takeover.length > 0) return;
+  if (!reliesOnRestarts || takeover.length > 0) return;
   const hasDowntime = ({ kind, proposal }: Change) =>
     kind === "revision" && proposal.name !== name && next.get(proposal.name).wanted.noSurge !== undefined;
   if (good === undefined || (after.length === 0 && changes.some(hasDowntime))) next.update(name, { mayExit: true });

@@ -19,7 +19,7 @@ const step = (cluster: TestCluster, name: string) => stepService(observe(cluster
 it("keeps a database until the replicas of the stopped service that needs it have ended", () => {
   const cluster = new TestCluster().run(propose({ name: "db", replicas: 1 }));
   cluster.run({ ...propose({ replicas: 1 }), dependsOn: ["db"] });
-  expect(sortForStart(cluster.view, ["web", "db"])).toEqual(["db", "web"]);
+  expect(sortForStart(cluster.view, [{ name: "web" }, { name: "db" }])).toEqual([{ name: "db" }, { name: "web" }]);
   const removal = [{ do: "remove", unit: "db@1.service" }];
   expect(step(stop(cluster, "db"), "db").actions).toEqual(removal);
   expect(step(stop(cluster), "db").actions).toEqual([]);

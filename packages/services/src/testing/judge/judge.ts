@@ -10,6 +10,7 @@ import { OutcomeCheck } from "./checks/outcomes.ts";
 import { PortCheck } from "./checks/ports.ts";
 import { ReplicaCheck } from "./checks/replicas.ts";
 import { RollbackCheck } from "./checks/rollbacks.ts";
+import { StartOrderCheck } from "./checks/start-order.ts";
 import { Cluster } from "./cluster.ts";
 import { Drill } from "./drill.ts";
 import { isBroken } from "./file.ts";
@@ -75,6 +76,7 @@ class Judge {
       new PortCheck(),
       new ReplicaCheck(cluster, model, migrations),
       new RollbackCheck(model),
+      new StartOrderCheck(model),
       new BackupCheck(cluster),
       new OutcomeCheck(cluster, model),
       new MomentCheck(cluster, model, ledger),

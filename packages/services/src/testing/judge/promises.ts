@@ -14,6 +14,7 @@ const PROMISES = {
   "stays-stopped": "a service is stopped from a stop until the next start, restart or deploy",
   fallback: "a service whose new code fails returns to the last code that has run",
   "code-fits-data": "code starts only on data that it fits, unless the user confirms it",
+  "start-order": "a command replaces a service only after those that it needs",
   "job-once": "only a deploy, a start or a new secret runs a job again that has succeeded",
   "abandoned-job": "the job of a release that was rolled back does not run again",
   "command-once": "a one-off command runs at most once",

@@ -4,7 +4,6 @@ import { type Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { findDeployment, isOpen, listStoredReleases, nameRelease, readOwn } from "../../../core/catalog.ts";
-import { findDependencies } from "../../../core/dependencies.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { isMigration } from "../../../core/revisions.ts";
 import { NextState } from "../../../gate/next-state.ts";
@@ -21,7 +20,9 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
   if (runtime.isGlobal)
     throw new ServiceError(`${name} is global, so it always has one replica on each machine and cannot be scaled`);
   const edit = beginEdit(view, [stored], "scale", at);
-  const change = updateService(edit, { ...renewRevertedSecrets(view, stored), settings: { ...settings, replicas } });
+  // Further replicas are wanted at once, whatever happens to the services that they need.
+  const scaled = { ...renewRevertedSecrets(view, stored), settings: { ...settings, replicas }, after: [] };
+  const change = updateService(edit, scaled);
   if (replicas === 0) allowRevert(edit.next, name);
   scaleFallbacks(edit.next, name, replicas);
   keepFailureWhileStopped(edit.next, name);
@@ -98,10 +99,9 @@ function keepFailureWhileStopped(next: NextState, name: string): void {
 
 function renewSecrets(edit: Edit, proposal: Proposal): Change {
   const { next } = edit;
-  const { name, runtime } = proposal;
+  const { name } = proposal;
   const before = next.get(name);
-  // A job runs again, so it waits for its database as it does in a deploy.
-  const change = updateService(edit, { ...proposal, after: runtime.isJob && findDependencies(next.view, name) });
+  const change = updateService(edit, proposal);
   if (isFinishedMigration(next.view, before)) next.put(advance(next.get(name), "complete"));
   keepFailureWhileStopped(next, name);
   return change;

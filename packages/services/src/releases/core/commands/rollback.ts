@@ -16,6 +16,7 @@ import {
 } from "@keelson/service-records/schemas";
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
 import { awaitsPruning } from "../../../core/catalog.ts";
+import { sortForStart } from "../../../core/dependencies.ts";
 import { routesOf } from "../../../core/names.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { parsePortWord } from "../../../core/published-ports.ts";
@@ -77,7 +78,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const { nowMs, findZone, isForced, done = [] } = options;
   const cause = `rollback to ${target.label}`;
   const together = target.services.map((earlier) => ({ ...adaptOrRefuse(view, earlier, target, isForced), cause }));
-  const left = together.filter(({ name }) => !done.includes(name));
+  const left = sortForStart(view, together).filter(({ name }) => !done.includes(name));
   const proposals = left.slice(0, TRANSACTION_SERVICES_MAX);
   const hasMore = left.length > proposals.length;
 
