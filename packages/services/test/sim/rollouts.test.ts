@@ -343,3 +343,14 @@ it("returns to a version that has served from its volume, and not to the one bef
   await sim.complete({ version: 3, replicas: 1, text: VOLUME, behaviour: "fail" });
   expect(read()).toMatchObject({ phase: "reverted", wanted: { revision: 2, hasVolumes: true } });
 });
+
+it("does not accept new code for a global service while all its machines are drained", async () => {
+  const { sim, fleet, drain } = await start(1);
+  await sim.complete({ version: 1, isGlobal: true });
+  await drain("m1");
+  const record = await sim.complete({ version: 2, isGlobal: true, behaviour: "fail" });
+  expect(record).toMatchObject({ phase: "reverted", good: { revision: 1 } });
+  expect(record?.failure?.reason).toContain("machine is cordoned");
+  await fleet.drive(fleet.writer.setCordon("m1", "operator", undefined));
+  await fleet.until("the good code serves", () => sim.serving().length === 1);
+});

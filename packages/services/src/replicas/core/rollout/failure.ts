@@ -39,7 +39,9 @@ export function findFailure(
   if (failed?.failure !== undefined)
     return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure, data };
 
-  const suspended = new Set(positions.filter(isSuspended).map(({ replica }) => replica));
+  // A drained machine is no failure, as long as another one can try the revision.
+  const excused = positions.every(isSuspended) ? [] : positions.filter(isSuspended);
+  const suspended = new Set(excused.map(({ replica }) => replica));
   const starting = findStarting(seen);
   const late =
     starting ??

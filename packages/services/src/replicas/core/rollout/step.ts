@@ -1,4 +1,5 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { findCode, hasRun } from "../../../core/revisions.ts";
 import { CONFIRM_MS } from "../error-rates/compare.ts";
 import { noteEnds } from "./ends.ts";
 import { findFailure, findStarting } from "./failure.ts";
@@ -121,11 +122,10 @@ function isComplete({ record, replicas }: Observation, positions: readonly Posit
   const isDone = (position: Position) =>
     position.replica?.revision === record.wanted.revision &&
     (position.replica.condition === "ready" || isSuspended(position));
-  return (
-    positions.every(isDone) &&
-    replicas.length === positions.length &&
-    (isProven(record) || positions.every(isSuspended))
-  );
+  // New code must run on some machine first. Otherwise it would be the good one when the drain ends.
+  const isKnown = positions.length === 0 || hasRun(record, findCode(record, record.wanted.revision));
+  const needsNoTrial = isKnown && positions.every(isSuspended);
+  return positions.every(isDone) && replicas.length === positions.length && (isProven(record) || needsNoTrial);
 }
 
 /** Leaves a paused deploy as it is, except that replicas which are down may leave a drained machine. */
