@@ -20,7 +20,7 @@ export async function setSecret(context: Context, name: string, following: Follo
     );
   io.out(`secret ${name} is set\n`);
   const exitCode = await follow(context, started, following);
-  if (exitCode !== 0) io.err(`the secret ${name} keeps its new value, which the next deploy will use`);
+  if (exitCode !== 0) io.err(`the secret ${name} keeps its new value, which the next deploy or restart will use`);
   return exitCode;
 }
 

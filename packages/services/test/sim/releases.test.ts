@@ -501,3 +501,16 @@ it.for(["rollBack", "rollBackWeb"] as const)("%s skips an atomic deploy whose wa
   await world[command]();
   expect(await world.listRunning()).toBe("v1");
 });
+
+it("gives a restart the secret with which the service has failed before", async () => {
+  const { sim, user, finish, read } = await start([web(1, { timeoutMs: 8_000 })]);
+  const first = read()?.wanted.runtime.secrets;
+  sim.onProbe = (unit) => (unit === "shop-web@0.service" ? "the database is down" : undefined);
+  await finish(user.setSecret("key", "second"));
+  expect(read()).toMatchObject({ phase: "reverted", wanted: { runtime: { secrets: first } } });
+
+  sim.onProbe = () => undefined;
+  await finish(user.call("restartProject", {}, PROJECT));
+  expect(read()?.phase).toBe("deployed");
+  expect(read()?.wanted.runtime.secrets).toEqual([{ name: "key", content: sim.view.get("secret", "key")?.content }]);
+});

@@ -65,16 +65,21 @@ export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal 
   return { ...proposal, runtime: { ...proposal.runtime, secrets } };
 }
 
+/** Gives a stored revision today's secrets, unless one of them is gone or a migration would run again. */
+export function renewSecrets(view: ServiceView, stored: Proposal): Proposal {
+  const contents = stored.runtime.secrets.map(({ name }) => view.get("secret", name)?.content);
+  const areReadable = contents.every((content) => content !== undefined && isReadable(view, content));
+  return areReadable && !isMigration(stored) ? refreshSecrets(view, stored) : stored;
+}
+
 /**
  * A revert returns to the earlier values of secrets, and today's follow when it has ended. Returns a stored revision
- * with those, for a command that comes first. It stays as it is if they have already failed or are gone.
+ * with those, for a command that comes first. It stays as it is if they have already failed.
  */
 export function renewRevertedSecrets(view: ServiceView, stored: Proposal): Proposal {
   const record = view.listedService(stored.name);
-  if (record?.isReverted !== true || isMigration(stored)) return stored;
-  const contents = stored.runtime.secrets.map(({ name }) => view.get("secret", name)?.content);
-  if (!contents.every((content) => content !== undefined && isReadable(view, content))) return stored;
-  const renewed = refreshSecrets(view, stored);
+  if (record?.isReverted !== true) return stored;
+  const renewed = renewSecrets(view, stored);
   return hasFailedWith(record, renewed) ? stored : renewed;
 }
 

@@ -12,7 +12,7 @@ import { refuseOneOff } from "../checks.ts";
 import { isOtherVersion, withReplicas } from "../fallback.ts";
 import { type Circumstances, type Plan, planAdjustment } from "../plan.ts";
 import { addRevision, applyProposal, type Edit, liftStop, updateService } from "../steps.ts";
-import { renewRevertedSecrets } from "../today.ts";
+import { renewRevertedSecrets, renewSecrets } from "../today.ts";
 
 /** `fleetctl scale`. The number also applies to whatever a deploy that is under way may return to. @throws ServiceError */
 export function planScale(view: ServiceView, stored: Proposal, replicas: number, at: Circumstances): Plan {
@@ -29,10 +29,10 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
   return planAdjustment(edit.next, [change]);
 }
 
-/** `fleetctl restart`. It also starts a stopped service. @throws ServiceError */
+/** `fleetctl restart`. It also starts a stopped service, and tries a secret again that has failed. @throws ServiceError */
 export function planRestart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
   const edit = beginEdit(view, stored, "restart", at);
-  const renewed = stored.map((proposal) => renewRevertedSecrets(view, proposal));
+  const renewed = stored.map((proposal) => renewSecrets(view, proposal));
   const changes = renewed.map((proposal) => addRevision(edit, proposal, liftStop(edit, proposal.name)));
   return planAdjustment(edit.next, changes);
 }
@@ -40,7 +40,7 @@ export function planRestart(view: ServiceView, stored: readonly Proposal[], at: 
 /** `fleetctl start`. @throws ServiceError */
 export function planStart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
   const edit = beginEdit(view, stored, "restart", at);
-  const renewed = stored.map((proposal) => renewRevertedSecrets(view, proposal));
+  const renewed = stored.map((proposal) => renewSecrets(view, proposal));
   const changes = renewed.map((proposal) => applyProposal(edit, proposal, liftStop(edit, proposal.name)));
   return planAdjustment(edit.next, changes);
 }
@@ -54,7 +54,7 @@ export function planSecrets(
 ): Plan {
   const edit = beginEdit(view, renewed, "secret", at);
   edit.next.add({ writes });
-  const changes = renewed.map((proposal) => renewSecrets(edit, proposal));
+  const changes = renewed.map((proposal) => changeSecrets(edit, proposal));
   return planAdjustment(edit.next, changes);
 }
 
@@ -97,7 +97,7 @@ function keepFailureWhileStopped(next: NextState, name: string): void {
   if (isStopped && failure !== undefined && !isReverted) next.update(name, { phase, failure, lastRun });
 }
 
-function renewSecrets(edit: Edit, proposal: Proposal): Change {
+function changeSecrets(edit: Edit, proposal: Proposal): Change {
   const { next } = edit;
   const { name } = proposal;
   const before = next.get(name);
