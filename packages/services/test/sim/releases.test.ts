@@ -514,3 +514,19 @@ it("gives a restart the secret with which the service has failed before", async 
   expect(read()?.phase).toBe("deployed");
   expect(read()?.wanted.runtime.secrets).toEqual([{ name: "key", content: sim.view.get("secret", "key")?.content }]);
 });
+
+it("asks for the number of a release after a rollback has failed halfway", async () => {
+  const db = (version: number) => ({ name: "db", version, replicas: 1, mounts: { "/data": "db" } });
+  const file = (version: number) => [db(version), web(version, { after: ["db"], timeoutMs: 8_000 })];
+  const { sim, user, rollBack } = await start(file(1), file(2));
+  sim.onProbe = (unit) => (unit === "shop-web@0.service" ? "the cache is down" : undefined);
+  await rollBack();
+  expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v2"]]);
+
+  sim.onProbe = () => undefined;
+  await expect(rollBack()).rejects.toThrow(
+    "has failed halfway. To return to what ran before it, run fleetctl rollback shop 2",
+  );
+  await rollBack(1);
+  expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v1"]]);
+});

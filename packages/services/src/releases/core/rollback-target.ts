@@ -57,6 +57,7 @@ export class RollbackTargets {
       throw new ServiceError(`${project} has no ${missing} (see: fleetctl history ${project})`);
     }
     const { number } = release;
+    if (given === undefined) this.#checkUnambiguous(members, number);
     const label = `release ${number}`;
     const states = this.#readStates(release);
     const isLater = ({ name }: ServiceRecord) => {
@@ -115,6 +116,24 @@ export class RollbackTargets {
       pending: [],
       warnings,
     };
+  }
+
+  /**
+   * After a rollback that has failed halfway, the release that it was to leave differs from the present state again.
+   * The user may want to return to that one, or to try once more.
+   *
+   * @throws ServiceError
+   */
+  #checkUnambiguous(members: readonly ServiceRecord[], chosen: number): void {
+    const last = this.#releases.at(-1);
+    if (last?.deployment?.failure === undefined) return;
+    const hasStayed = members.some(({ isRolledBack, wanted }) => isRolledBack && wanted.release === last.number);
+    const left = this.#releases.findLast(({ hasSucceeded }) => hasSucceeded);
+    if (!hasStayed || chosen !== left?.number) return;
+    const project = this.#project;
+    throw new ServiceError(
+      `the last rollback of ${project} has failed halfway. To return to what ran before it, run fleetctl rollback ${project} ${chosen}. To try again, name the earlier release (see: fleetctl history ${project})`,
+    );
   }
 
   /** Releases whose migrations a restore has undone are skipped. If none fits the data, the gate explains that. */
