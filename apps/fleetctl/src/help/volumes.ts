@@ -57,7 +57,8 @@ export const VOLUME_HELP = {
       services that use it. The old copy does not contain anything that was written since. The current contents become
       the old copy in turn, so running the command again brings them back.
 
-      After the restore of a project, all of its volumes return, together with the release that ran on them.
+      After the restore of a project, all of its volumes return, together with the release that ran on them. While a lost cluster
+      is being restored, the command keeps the data that a machine still has, instead of its backup.
 
       To return to an earlier old copy, add --id. An old copy with changes that are in no backup stays until you delete
       it with fleetctl volume rm --old-copies.`,

@@ -355,6 +355,8 @@ const Plan = z.object({
   savedUnits: z.array(SavedUnit).optional(),
   /** The old copies that it concerns, by the ids of their operations. */
   copies: texts.optional(),
+  /** For an undo: the volumes have survived the loss of their cluster, and stay as they are. */
+  keepsData: flag,
 });
 export type Plan = z.infer<typeof Plan>;
 

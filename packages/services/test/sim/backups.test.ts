@@ -1,7 +1,7 @@
 import { listOpen } from "@keelson/service-records/core";
 import { expect, it, onTestFinished } from "vitest";
 import { describeProtection } from "../../src/backups/core/deploys.ts";
-import { orderBackups, orderRemoval, orderRestore } from "../../src/backups/core/orders.ts";
+import { orderBackups, orderRemoval, orderRestore, orderUndo } from "../../src/backups/core/orders.ts";
 import { DAY_MS, describeUsers, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { listPinnedWithoutData, markLost } from "../../src/backups/core/recovery.ts";
 import { changeSettings, suspend } from "../../src/backups/core/settings.ts";
@@ -274,7 +274,7 @@ it("removes only an unused volume, and keeps its backups until they are named", 
   expect(sim.view.all("volume").size).toBe(0);
 });
 
-it("restores lost volumes without writing to the old location, and keeps the data of a machine that has survived", async () => {
+it("restores lost volumes without writing to the old location, and lets the operator keep the data of a machine that has survived", async () => {
   const others = ["files", "cache"].map((name) => ({
     ...DATABASE,
     name,
@@ -305,6 +305,7 @@ it("restores lost volumes without writing to the old location, and keeps the dat
       isRestoreDue ? name : [],
     );
   expect([listDue(0), listDue(10 * MINUTE_MS)]).toEqual([[], ["rows"]]);
+  expect(await sim.command((now) => orderUndo(now, "files", {}))).toMatch(/^continues with the data on m/);
   await sim.skip(10 * DAY_MS);
   expect(["db", "files", "cache"].map((name) => sim.fleet.hosts(`${name}@1.service`).length)).toEqual([1, 1, 0]);
   expect(problems()).toContain("cache has no backup");

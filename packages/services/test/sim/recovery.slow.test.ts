@@ -6,7 +6,7 @@ import { defineService, type FileService, type SimOperator } from "../../src/tes
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { LOGGED, recover, start } from "./shop-stories.ts";
+import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
 describe("a recovery", () => {
   it("finds a log of which the saved state knows only the base", async () => {
@@ -36,23 +36,6 @@ describe("a recovery", () => {
     await shop.restore({ volume: "shop_db", backup: first?.id });
     await pass(5);
     expect((await recover(shop)).plan).toMatch(new RegExp(`shop_db returns to .*the backup ${first?.id}`));
-  });
-
-  it.each([
-    ["says that it keeps the data that its server still has", false],
-    ["replaces that data if it is to return to an earlier time", true],
-  ])("%s", async (_, hasTime) => {
-    const { sim: original, now } = await start({});
-    const atMs = hasTime ? now() : undefined;
-    const [home] = [...original.view.all("volume").values()].filter(({ machineId }) => machineId === "m1");
-    assert(home !== undefined);
-    const { sim } = await recoverElsewhere(original, () => {}, { atMs, reusesServer: true });
-    onTestFinished(() => sim[Symbol.asyncDispose]());
-    await sim.fleet.run(2 * MINUTE_MS);
-    const { end } = sim.view.get("restore", "shop") ?? {};
-    expect(end?.isSuccess).toBe(true);
-    expect(end?.message.includes("was still there")).toBe(!hasTime);
-    expect(sim.view.get("volume", home.id)?.oldCopies).toHaveLength(hasTime ? 1 : 0);
   });
 
   it("gives a database the secret that it had when its data was backed up", async () => {
@@ -197,6 +180,52 @@ describe("a recovery", () => {
     await pass(2);
     const { started } = await recover(shop);
     expect(started.toSorted()).toEqual(["shop-api@1.service", "shop-db@1.service", "shop-web@1.service"]);
+  });
+});
+
+describe.each([
+  ["a database", {}],
+  ["a database with a log", LOGGED],
+])("a recovery on the old server of %s", (_, db) => {
+  const PLACE = `m1 ${ROWS}`;
+  /** The content of the rows on a disk from a snapshot. */
+  const STALE = 1;
+
+  async function recoverOnStaleDisk(hasTime: boolean) {
+    const { sim: original, now } = await start(db);
+    assert(original.volume("shop_db").machineId === "m1");
+    const wanted = { atMs: hasTime ? now() : undefined, reusesServer: true };
+    const { sim, user } = await recoverElsewhere(original, ({ disks }) => disks.directories.set(PLACE, STALE), wanted);
+    onTestFinished(() => sim[Symbol.asyncDispose]());
+    await sim.fleet.run(2 * MINUTE_MS);
+    return { sim, user };
+  }
+
+  it("keeps the service stopped, and asks whether the disk or the backup counts", async () => {
+    const { sim, user } = await recoverOnStaleDisk(false);
+    expect(sim.fleet.hosts("shop-db@1.service")).toEqual([]);
+    const { problems } = await user.call("getBackupStatus", {});
+    const message = expect.stringMatching(/m1 still has shop_db.*volume undo shop-db.*backup restore shop-db/);
+    expect(problems).toContainEqual({ severity: "error", message });
+  });
+
+  it.each([
+    ["undoVolume", true],
+    ["restoreBackup", false],
+  ] as const)("goes on after %s", async (call, isKept) => {
+    const { sim, user } = await recoverOnStaleDisk(false);
+    await user.call(call, { volume: "shop-db" });
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(sim.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
+    expect(sim.fleet.hosts("shop-db@1.service")).toEqual(["m1"]);
+    expect(sim.disks.directories.get(PLACE) === STALE).toBe(isKept);
+    expect(sim.volume("shop_db").oldCopies).toHaveLength(isKept ? 0 : 1);
+  });
+
+  it("takes the backup without asking if it is to return to an earlier time", async () => {
+    const { sim } = await recoverOnStaleDisk(true);
+    expect(sim.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
+    expect(sim.volume("shop_db").oldCopies).toHaveLength(1);
   });
 });
 

@@ -20,6 +20,7 @@ import { isAwaited, planRecovery } from "./recovery.ts";
 import { isReplayPostponed } from "./replay.ts";
 import { describeRescue } from "./rescue.ts";
 import { formatTime } from "./sources.ts";
+import { describeSurvivor } from "./survivors.ts";
 import type { Situation } from "./transaction.ts";
 import { findService, formatName, listUsers, readVolumes } from "./usage.ts";
 
@@ -170,6 +171,8 @@ function findLoss(situation: Situation, volume: VolumeRecord): Problem[] | undef
   )
     return [];
   if (!isDue) return [raise(`${volume.machineName} has been removed. ${describeRescue(situation, volume)}`)];
+  const choice = describeSurvivor(view, volume);
+  if (choice !== undefined) return [raise(choice)];
   if (volume.failures.recovery !== undefined)
     return [
       raise(

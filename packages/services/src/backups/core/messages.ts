@@ -91,6 +91,7 @@ function describeSuccess(success: Success, size: string, pause: string): string 
       if (request.isEmpty === true) return "starts afresh, and its files are kept as an old copy";
       return `imported ${size}, ${describeSwitch(success)}`;
     case "undo":
+      if (plan.keepsData) return `continues with the data on ${view.nameOf(plan.targetId ?? "")}`;
       return `returned to the old copy, ${describeSwitch(success)}`;
     case "export":
       return `exported ${size}, paused ${pause}`;

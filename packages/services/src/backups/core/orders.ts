@@ -24,6 +24,7 @@ import { isReplayPostponed } from "./replay.ts";
 import { groupForTest } from "./schedule.ts";
 import { requireWantedTime } from "./shortfall.ts";
 import { chooseBackup } from "./sources.ts";
+import { listSurvivors } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
 import { findGroup, formatName } from "./usage.ts";
@@ -162,7 +163,7 @@ export function orderRestore(
   return [{ kind: "restore", volumes, request: { ...request, from: origin, forgetData: forgotten } }];
 }
 
-/** Volumes that one operation has replaced return together. */
+/** Volumes that one operation has replaced return together. After a disaster, an undo keeps those that have survived. */
 export function orderUndo(situation: Situation, name: string, request: Request): UserOrder[] {
   const id = request.backup;
   if (id !== undefined) requireFeature(situation.view, "oldCopies");
@@ -172,6 +173,8 @@ export function orderUndo(situation: Situation, name: string, request: Request):
     name,
     (volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId,
   );
+  const survivors = new Set(named.flatMap((volume) => listSurvivors(situation.view, volume)));
+  if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);

@@ -19,6 +19,7 @@ import { listChangedUnits } from "./saved-units.ts";
 import { planSession } from "./sessions.ts";
 import { requireWantedTime } from "./shortfall.ts";
 import { listChoicesOf, planRestores } from "./sources.ts";
+import { hasSurvived } from "./survivors.ts";
 import type { Situation } from "./transaction.ts";
 import {
   findGroup,
@@ -105,8 +106,10 @@ const PLANNERS = {
     return { ...planSwitch(subject, machineId, ["check-target", "restore"]), empty: [id] };
   },
   undo(subject) {
-    const { volumes, operation } = subject;
+    const { view, volumes, operation, first } = subject;
     const id = operation.request.backup;
+    if (id === undefined && volumes.every((volume) => hasSurvived(view, volume)))
+      return { phases: ["wait"], targetId: first.machineId, keepsData: true };
     const candidates = volumes.map((volume) => (id === undefined ? volume.oldCopies.at(-1) : findCopy(volume, id)));
     const [copy] = candidates.filter((one) => one !== undefined).sort((a, b) => b.atMs - a.atMs);
     const cleared = volumes.find(

@@ -7,11 +7,12 @@ import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
 import { isDispensable, listRecoveryChoices } from "./holds.ts";
 import { listMissingLabels } from "./labels.ts";
-import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
+import { chooseTarget, findHeir, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
 import { MINUTE_MS } from "./policy.ts";
 import { createOperation, listHolding, listWaitingUnits } from "./queue.ts";
 import { formatInstant } from "./sources.ts";
+import { describeSurvivor, isOnlySurvivor } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findGroup, listUsers } from "./usage.ts";
 
@@ -62,6 +63,8 @@ export function planRecovery(situation: Situation, volume: VolumeRecord): Operat
     };
   if (listServers(view).length === 0 || (heir !== undefined && view.get("volumes", heir)?.inventory === undefined))
     return { reason: "its machine is still starting", needs: "start" };
+  const choice = describeSurvivor(view, volume);
+  if (choice !== undefined) return { reason: choice, needs: "operator" };
   if (listMissingLabels(situation).length > 0)
     return { reason: "its machine is about to get the labels of the lost one", needs: "start" };
   try {
@@ -105,14 +108,6 @@ function findStrandedUnit(view: ServiceView, volume: VolumeRecord): string | und
   return units.find((unit) => view.fleet.pin(unit) !== undefined);
 }
 
-/** A machine that has survived has newer data than any backup. That is wanted, unless the operator has named a time. */
-function keepsOwnData(view: ServiceView, { machineId, path, incoming, backups }: VolumeRecord): boolean {
-  const atMs = view.single("backup")?.recovery?.atMs;
-  if (atMs !== undefined && backups.some((backup) => backup.atMs <= atMs)) return false;
-  const present = view.get("volumes", machineId)?.inventory?.volumes ?? [];
-  return isOnline(view, machineId) && incoming === undefined && present.some((one) => one.path === path);
-}
-
 /** Starts the restore of the next lost volume. They run one after another, since each one changes where the others fit. */
 export function recoverVolumes(situation: Situation, change: Transaction): void {
   const { view, nowMs } = situation;
@@ -123,7 +118,7 @@ export function recoverVolumes(situation: Situation, change: Transaction): void 
   for (const volume of volumes.sort((a, b) => isClient(a) - isClient(b))) {
     const { id, isLost, failures } = volume;
     if ((!isLost && !isAwaited(view, volume)) || open.some(({ volumes }) => volumes.includes(id))) continue;
-    if (isLost && keepsOwnData(view, volume)) return change.updateVolumes([id], () => ({ isLost: undefined }));
+    if (isOnlySurvivor(view, volume)) return change.updateVolumes([id], () => ({ isLost: undefined }));
     const stranded = findStrandedUnit(view, volume);
     if (stranded !== undefined) return change.unpin(stranded);
     if (!isAwaited(view, volume) || (failures.recovery && Math.abs(nowMs - failures.recovery.atMs) < RETRY_MS))

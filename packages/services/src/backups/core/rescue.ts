@@ -22,7 +22,7 @@ function nameTarget(view: ServiceView, group: Group): string {
 }
 
 /** The name of a service stands for all of its volumes, including its log. */
-function nameSubject(view: ServiceView, volume: VolumeRecord): string {
+export function nameSubject(view: ServiceView, volume: VolumeRecord): string {
   const unit = listUsers(view, volume).find((one) => findService(view, one)?.wanted.runtime.isJob !== true);
   if (unit === undefined) return formatName(volume);
   const isSingle = findService(view, unit)?.wanted.settings.replicas === 1;

@@ -74,6 +74,10 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
   verify(success) {
     if (success.operation.kind === "test") recordTest(success, ONLY_READ);
   },
+  wait({ change, operation, plan }) {
+    if (plan.keepsData)
+      change.updateVolumes(operation.volumes, (volume) => ({ isLost: undefined, failures: clear(volume, "recovery") }));
+  },
   stop(success) {
     if (!success.plan.phases.includes("verify-saved")) commitSwitch(success, success.change, success.operation);
   },

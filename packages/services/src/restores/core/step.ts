@@ -1,7 +1,7 @@
 // The state machine of the restore of a project. docs/internals/restore-points.md describes its phases.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/service-records/schemas";
+import type { OperationRecord, ProjectRestore } from "@keelson/service-records/schemas";
 import { listRecoveryChoices } from "../../backups/core/holds.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { MINUTE_MS } from "../../backups/core/policy.ts";
@@ -41,18 +41,7 @@ function update({ change, restore }: Step, fields: Partial<ProjectRestore>): voi
 }
 
 function finish(step: Step, isSuccess: boolean, message: string): void {
-  const end = { atMs: step.nowMs, isSuccess, message: message + describeSurvivors(step) };
-  update(step, { phase: "ended", end });
-}
-
-/** Nobody knows how old the data on a surviving machine is, since its disk may come from a snapshot. */
-function describeSurvivors({ view, restore }: Step): string {
-  if (restore.cause !== "recovery") return "";
-  const isKept = ({ isLost, replaced }: VolumeRecord) => !isLost && (replaced?.atMs ?? 0) < restore.createdMs;
-  const kept = listVolumes(view, restore).filter(isKept);
-  if (kept.length === 0) return "";
-  const names = kept.map((volume) => `${formatName(volume)} on ${view.nameOf(volume.machineId)}`).join(", ");
-  return `. WARNING: the data of ${names} was still there, so it was not taken from the backup. If that disk is older than the backup, run fleetctl backup restore ${restore.project}`;
+  update(step, { phase: "ended", end: { atMs: step.nowMs, isSuccess, message } });
 }
 
 /** Returns a restore that has failed after it has replaced data. Its services stay stopped. */
