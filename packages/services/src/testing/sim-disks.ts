@@ -40,6 +40,8 @@ export class SimDisks {
   onTask: (assignment: Assignment) => number = () => 200;
   /** Makes backups inconsistent. */
   inconsistency: string | undefined;
+  /** The number of files that a backup finds in a volume. */
+  fileCount = 1;
   /** The number of files that the next backup of a log will miss. */
   missingFiles = 0;
   /** Makes all tasks fail that need the off-site location. */
@@ -161,7 +163,12 @@ export class SimDisks {
       // The failed attempt leaves its data behind.
       if (this.#measure(place).repositoryRoomBytes < RESERVE_BYTES)
         throw new Error("the disk is too full. Free some space on it");
-      snapshots[volume.id] = { snapshot, files: 1, sizeBytes: SIZE_BYTES, inconsistency: this.inconsistency };
+      snapshots[volume.id] = {
+        snapshot,
+        files: this.fileCount,
+        sizeBytes: SIZE_BYTES,
+        inconsistency: this.inconsistency,
+      };
     }
     const setAside = task.volumes.flatMap(({ id, path }) =>
       this.directories.has(`${machineId} ${path} old ${operation}`) ? id : [],

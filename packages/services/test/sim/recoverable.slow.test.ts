@@ -133,6 +133,19 @@ describe("a restore to a time", () => {
   });
 });
 
+it("reports a database that was emptied together with its log, and offers all commits until then", async () => {
+  const { sim, operator, pass, problems } = await start();
+  const shipped = sim.volume("shop_log").backups.at(-1)?.id;
+  sim.disks.missingFiles = 3;
+  sim.disks.fileCount = 0;
+  await pass(3);
+  const reported = await problems();
+  expect(reported).toContain("error: volume shop_db: it seems to have lost its data");
+  expect(reported).toContain(`run fleetctl backup restore shop_db --id ${shipped}`);
+  const { plan } = await operator.call("planRestore", { volume: "shop_db", backup: shipped });
+  expect(plan.join()).toContain("and its log");
+});
+
 describe("an old copy", () => {
   it("can be chosen after two restores, together with its release", async () => {
     const { shop, sim, operator, pass, now } = await start({});

@@ -1,7 +1,7 @@
 // Judges whether data is safe. `status`, the dashboard and the alerts all use this. What counts is the age of the last success.
 
 import { formatAge } from "@keelson/cli/quantities";
-import { hasCurrentDefaults } from "@keelson/service-records/core";
+import { hasCurrentDefaults, type ServiceView } from "@keelson/service-records/core";
 import type { Backup, BackupSettings, VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { COPY_WARNING } from "../../core/copy.ts";
@@ -183,6 +183,14 @@ function findLoss(situation: Situation, volume: VolumeRecord): Problem[] | undef
   return "id" in planned ? [] : [(planned.needs === "operator" ? raise : warn)(planned.reason)];
 }
 
+/** Returns the last backup before a loss. If the log was lost too, its last backup has later commits than the base. */
+function findLastIntact(view: ServiceView, volume: VolumeRecord, base: Backup): Backup {
+  const shipments = findLoggedSet(view, volume)?.log.backups ?? [];
+  const endsLog = ({ loss, stamp, atMs }: Backup) =>
+    loss !== undefined && stamp?.lineage === base.stamp?.lineage && atMs > base.atMs;
+  return shipments.find(endsLog) ?? base;
+}
+
 /** Names the backups from before a sudden loss of data or a failed migration, until the volume is restored. */
 function listProtected({ view, nowMs }: Situation, volume: VolumeRecord): Problem[] {
   const backups = volume.backups.filter(({ atMs }) => atMs > (volume.replaced?.atMs ?? 0));
@@ -196,7 +204,9 @@ function listProtected({ view, nowMs }: Situation, volume: VolumeRecord): Proble
       return nowMs - loss.atMs < LOSS_ERROR_MS ? warn(text) : [];
     }
     const report = nowMs - loss.atMs < LOSS_ERROR_MS ? raise : warn;
-    return report(`it seems to have lost its data, because ${loss.message}. ${offer(backup)}`);
+    return report(
+      `it seems to have lost its data, because ${loss.message}. ${offer(findLastIntact(view, volume, backup))}`,
+    );
   });
   const migrations = [...view.all("service").values()].filter(mayHaveMigrated).flatMap(({ name, protectedBackups }) => {
     const first = backups.find(({ id }) => protectedBackups?.[0]?.includes(id));

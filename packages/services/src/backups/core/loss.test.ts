@@ -31,6 +31,11 @@ it("notices a single file that was created again, unless it is as large as befor
 
 it("takes neither a move, a restore nor the turnover of a cache for a loss", () => {
   expect(findLosses([{}, { oldestFileMs: 150 }], { arrivedMs: 150 })).toEqual([undefined, undefined]);
-  expect(findLosses([{}, { files: 3, stamp: { lineage: "restored" } }])).toEqual([undefined, undefined]);
+  const replaced = { operation: "restored", atMs: 150 };
+  expect(findLosses([{}, { files: 3, stamp: { lineage: "restored" } }], { replaced })).toEqual([undefined, undefined]);
   expect(findLosses([{}, { oldestFileMs: 150 }, { oldestFileMs: 250 }]).slice(1)).toEqual([undefined, undefined]);
+});
+
+it("notices a loss although the log has begun again", () => {
+  expect(findLosses([{}, { files: 20, stamp: { lineage: "new log" } }])[0]).toBe("it has 20 files instead of 1200");
 });

@@ -25,10 +25,11 @@ function explainLoss(earlier: readonly Backup[], next: Backup, arrivedMs: number
 }
 
 /** Returns a volume's backups together with a new one. If that shows a loss, the last good backup gets a mark that protects it. */
-export function addBackup({ backups, arrivedMs = 0 }: VolumeRecord, next: Backup): Backup[] {
-  const earlier = backups.filter(
-    ({ stamp, inconsistency }) => inconsistency === undefined && (stamp?.lineage ?? "") === next.stamp?.lineage,
-  );
+export function addBackup({ backups, arrivedMs = 0, replaced }: VolumeRecord, next: Backup): Backup[] {
+  // The lineage also changes when a log begins again, which is just what happens if it is emptied with the data.
+  const isOfSameData = ({ stamp, atMs }: Backup) =>
+    (stamp?.lineage ?? "") === next.stamp?.lineage || (stamp !== undefined && atMs > (replaced?.atMs ?? 0));
+  const earlier = backups.filter((one) => one.inconsistency === undefined && isOfSameData(one));
   const message = next.log === undefined ? explainLoss(earlier, next, arrivedMs) : undefined;
   const mark = (one: Backup) =>
     message === undefined ? one : { ...one, loss: one.loss ?? { message, atMs: next.atMs } };
