@@ -154,6 +154,8 @@ export const VolumeRecord = z.object({
   /** These three remember what unit files have said, since a job or a stopped service has no unit. */
   formerUsers: texts.optional(),
   isStateDirectory: flag,
+  /** Set from an import until a service uses the volume. It is backed up meanwhile. */
+  awaitsService: flag,
   /** Set for a path from Docker that the services only read. The server's own programs or its users write it. */
   isOnlyRead: flag,
   /** Whether it belonged to the cluster from whose backup this one was started, and has not been restored yet. */

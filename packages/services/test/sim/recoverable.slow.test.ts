@@ -1,10 +1,12 @@
 // What the status promises, and what a restore or an undo then brings back. The judge checks the same at random.
+
 import { describe, expect, it } from "vitest";
+import { orderRestore } from "../../src/backups/core/orders.ts";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
 import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
-import { LOGGED, ROWS, start } from "./shop-stories.ts";
+import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
 describe("the status", () => {
   it("reports a log that is two minutes behind, until the storage is back", async () => {
@@ -144,6 +146,42 @@ it("reports a database that was emptied together with its log, and offers all co
   expect(reported).toContain(`run fleetctl backup restore shop_db --id ${shipped}`);
   const { plan } = await operator.call("planRestore", { volume: "shop_db", backup: shipped });
   expect(plan.join()).toContain("and its log");
+});
+
+describe("an imported volume that no service uses", () => {
+  async function startWithImport() {
+    const story = await start({});
+    await story.operator.call("importVolume", { volume: "shop_mail" });
+    await story.sim.settle();
+    return story;
+  }
+
+  it("is backed up, and can be restored after a disaster", async () => {
+    const { shop, sim, pass } = await startWithImport();
+    await sim.skip(15 * MINUTE_MS);
+    await pass(2);
+    const copy = (await recover(shop)).sim;
+    expect(copy.volume("shop_mail").backups).toHaveLength(1);
+    const restored = await copy.command((now) => orderRestore(now, "shop_mail", { machineId: "n1" }));
+    expect(restored).toMatch(/^restored the backup/);
+  });
+
+  it("is reported if that fails", async () => {
+    const { sim, problems } = await startWithImport();
+    sim.disks.isOffSiteDown = true;
+    await sim.skip(15 * MINUTE_MS);
+    expect(await problems()).toContain("error: volume shop_mail:");
+  });
+
+  it("follows the settings of its first service", async () => {
+    const { shop, sim, operator } = await startWithImport();
+    const mail = { name: "mail", version: 1, replicas: 1, mounts: { "/data": "shop_mail" }, backup: false };
+    await shop.deploy([...describeShop(1), mail]);
+    await operator.call("destroyService", {}, "shop-mail");
+    await shop.settle();
+    await sim.skip(DAY_MS);
+    expect(sim.volume("shop_mail").backups).toEqual([]);
+  });
 });
 
 describe("an old copy", () => {

@@ -25,6 +25,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
   const { id, kind, plan } = operation;
   const targetId = plan?.targetId ?? "";
   const volumes = readVolumes(view, operation.volumes);
+  const isImport = kind === "import" && operation.request.isEmpty !== true;
   const isLeaving = volumes.some(({ machineId }) => machineId !== targetId);
   if (isLeaving) moveUnits(situation, change, operation, targetId);
   // Like the pin of a destroyed unit, this one brings the first service that uses the volume to its machine.
@@ -66,6 +67,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       replaced: kind === "move" ? volume.replaced : replaced,
       earlierReturns: kind === "move" ? volume.earlierReturns : listEarlierReturns(volume, nowMs),
       arrivedMs: nowMs,
+      awaitsService: isImport && listUsers(view, volume).length === 0 ? true : volume.awaitsService,
       backups: volume.backups.map((one) => (one.id === savedAs ? { ...one, replacedMs: nowMs } : one)),
       incoming: isFilled(operation, volume) ? incoming : undefined,
       oldCopies: leavesCopy ? [...oldCopies, copy] : oldCopies,

@@ -51,6 +51,8 @@ export function findSchedule(
 ): Schedule | undefined {
   if (volume.isLost || !hasData(view, volume)) return undefined;
   const users = listUsers(view, volume);
+  if (users.length === 0 && volume.awaitsService === true && !volume.isRemoved)
+    return isBackedUpByDefault(volume) ? "daily" : undefined;
   const values = users.map((unit) => readSettings(view, unit).backup);
   const isDefault = users
     .flatMap((unit) => findService(view, unit) ?? [])

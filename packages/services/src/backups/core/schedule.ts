@@ -130,6 +130,8 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   const isFilled = volume.backups.length === 0 && replaced !== undefined;
   if (scheduledMs === undefined || (stamp === undefined && !isFilled)) return false;
   if (!isSteady(situation, machineId) || !isOlder(situation, failures.backup?.atMs, RETRY_MS)) return false;
+  // A deploy imports the files that it sends, and is about to start their service.
+  if (volume.awaitsService === true && !isOlder(situation, replaced?.atMs, RETRY_MS)) return false;
   const code = readCode(view, volume);
   // The operator may still be trying out backups. But a project needs a complete restore point.
   const isUrgent = view.get("restore", findProject(view, volume) ?? "") !== undefined;

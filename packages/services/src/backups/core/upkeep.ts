@@ -122,6 +122,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     isStateDirectory:
       volume.isStateDirectory ?? (users.some((unit) => hasStateDirectory(view, unit, path)) || undefined),
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
+    awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
