@@ -431,6 +431,8 @@ export const ProjectRestore = Undoable.extend({
   secrets: z.record(text, text).optional(),
   /** For a recovery: the hosts and paths that are left without a service, although the restored release had hosts. */
   lostHosts: texts.optional(),
+  /** Since when one of its services has been waiting for a machine that is offline. */
+  offlineMs: number.optional(),
   /** The services that the restore before it has left stopped. */
   heldServices: texts.optional(),
   isCancelled: flag,

@@ -8,18 +8,25 @@ import { readPhase } from "../backups/core/queue.ts";
 import { formatName } from "../backups/core/usage.ts";
 import { describeCause, describeOperation } from "../backups/describe.ts";
 import { listProjectSpans } from "../backups/describe-times.ts";
+import { findAbsence } from "./core/offline.ts";
 import { findRunningJob, listChildren, listStarting } from "./core/step.ts";
 
 export const canCancelRestore = ({ phase, end }: ProjectRestore): boolean => phase === "preparing" && end === undefined;
 
 type Activity = Pick<OperationEntity, "activity" | "doneBytes" | "totalBytes">;
 
+function describeStart(view: ServiceView, restore: ProjectRestore): string {
+  const starting = listStarting(view, restore);
+  const absence = findAbsence(view, restore, starting);
+  return absence === undefined ? `starting ${starting.join(", ")}` : `waiting for ${absence.machine}, which is offline`;
+}
+
 function describeActivity(view: ServiceView, restore: ProjectRestore): Activity {
   const { phase, end } = restore;
   if (end !== undefined) return { activity: end.isSuccess ? "done" : "failed" };
   if (phase === "stopping") return { activity: "stopping the services" };
   if (phase === "releasing") return { activity: "deploying the release" };
-  if (phase === "starting") return { activity: `starting ${listStarting(view, restore).join(", ")}` };
+  if (phase === "starting") return { activity: describeStart(view, restore) };
   const child = listChildren(view, restore).find((one) => one.end === undefined && readPhase(one) !== "wait");
   const job = phase === "preparing" ? findRunningJob(view, restore) : undefined;
   if (child === undefined) return { activity: job ? `waiting for the job ${job} to end` : "waiting for the volumes" };

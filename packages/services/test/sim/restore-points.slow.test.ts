@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from "vitest";
+import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { refreshVolumes } from "../../src/backups/core/upkeep.ts";
 import { unusedContents } from "../../src/secrets/core/grants.ts";
@@ -170,6 +170,41 @@ it("keeps the services stopped if only some volumes were replaced, until the ope
   sim.disks.onTask = () => 10;
   await shop.restore({}, "undoVolume");
   expect([await versions(), await problems()]).toEqual(["v2 on 2", expect.not.stringContaining("stopped")]);
+});
+
+describe.each(["switching", "starting"])("a restore that loses a machine in the phase %s", (phase) => {
+  async function loseMachine() {
+    const { shop, sim, operator, versions } = await start();
+    const readRestore = () => sim.view.get("restore", "shop");
+    const machine = sim.fleet.machines.find(({ id }) => id === sim.volume("shop_uploads").machineId);
+    assert(machine !== undefined);
+    await operator.call("restoreBackup", { volume: "shop" });
+    const isCommitted = () => sim.volume("shop_uploads").replaced !== undefined;
+    await sim.fleet.until("the phase has begun", () => isCommitted() && readRestore()?.phase === phase, 5 * MINUTE_MS);
+    machine.kill();
+    await sim.fleet.run(2 * MINUTE_MS);
+    return { shop, sim, operator, machine, readRestore, versions };
+  }
+
+  it("ends with the remedy, and the service still starts if the machine returns", async () => {
+    const { sim, operator, machine, readRestore, versions } = await loseMachine();
+    const { activity } = await operator.call("getOperation", {}, readRestore()?.id);
+    expect(activity).toBe(`waiting for ${machine.id}, which is offline`);
+    await sim.skip(10 * MINUTE_MS);
+    const message = expect.stringMatching(/is offline, so shop-web cannot start.*--machine MACHINE --force/);
+    expect(readRestore()?.end).toMatchObject({ isSuccess: false, message });
+    machine.startFleetd();
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(await versions()).toBe("v1 on 1");
+    expect(sim.view.get("service", "shop-web")?.failure).toBeUndefined();
+  });
+
+  it.each([0, 30])("can be repeated on another machine after %i minutes", async (minutes) => {
+    const { shop, sim, versions } = await loseMachine();
+    await sim.skip(minutes * MINUTE_MS);
+    expect(await shop.restore({ machineId: "m4", isForced: true })).toMatch(/^restored release 1 and its data\./);
+    expect(await versions()).toBe("v1 on 1");
+  });
 });
 
 it("reports the restore point before a failed migration, and returns to it", async () => {

@@ -103,12 +103,16 @@ export function hashSavedCode(view: ServiceView, volume: VolumeRecord, { service
   return hashValue(parts);
 }
 
+/** Reports whether a restore has deployed a service that has not run yet. That can outlast the restore. */
+function isStartingAfterRestore(record: ServiceRecord): boolean {
+  const { isRestored, good, phase } = record;
+  return isRestored === true && good === undefined && (phase === "deploying" || isWaitingForData(record));
+}
+
 /** Reports whether a restore has given a volume other data, and a service does not run the release of that data yet. */
-function isAwaitingRelease(
-  view: ServiceView,
-  { replaced }: VolumeRecord,
-  { name, wanted, good }: ServiceRecord,
-): boolean {
+function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, record: ServiceRecord): boolean {
+  const { name, wanted, good } = record;
+  if (isStartingAfterRestore(record)) return true;
   const restore = view.get("restore", wanted.runtime.project);
   if (restore?.phase === "starting") return good === undefined;
   if (restore === undefined || !listHeld(restore).includes(name)) return false;

@@ -45,7 +45,8 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
 export function draftRelease(view: ServiceView, project: string): ReleaseDraft {
   const declared = listStoredReleases(view, project).at(-1)?.services ?? {};
   const services = listMembers(view, project).flatMap((record) => {
-    const spec = findRunningSpec(record);
+    // A later restore to this release must not destroy a service that is still waiting for its machine.
+    const spec = findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
     return spec === undefined ? [] : draftService(record, spec, readOwn(declared, record.name)?.dependsOn);
   });
   const secrets = services.flatMap(({ draft: { runtime, settings } }) => {

@@ -154,7 +154,8 @@ export function orderProjectRestore(
   const draft = draftRestore(situation, project, request);
   const last = situation.view.get("restore", project);
   const isRepeated = last?.cause === "user" && JSON.stringify(last.choices) === JSON.stringify(draft.choices);
-  if (isRepeated && last.end === undefined && !last.isCancelled) return last;
+  const isAdvancing = last?.end === undefined && last?.offlineMs === undefined;
+  if (isRepeated && isAdvancing && !last.isCancelled) return last;
   requireIdle(situation.view, project);
   return storeRestore(situation, change, draft, orderOperations(situation, draft.choices, request));
 }

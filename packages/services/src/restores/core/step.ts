@@ -1,10 +1,10 @@
 // The state machine of the restore of a project. docs/internals/restore-points.md describes its phases.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { OperationRecord, ProjectRestore } from "@keelson/service-records/schemas";
+import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/service-records/schemas";
 import { listRecoveryChoices } from "../../backups/core/holds.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
-import { MINUTE_MS } from "../../backups/core/policy.ts";
+import { isOlder, MINUTE_MS } from "../../backups/core/policy.ts";
 import { canCancel, readPhase } from "../../backups/core/queue.ts";
 import { findSavedRelease } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
@@ -16,11 +16,14 @@ import { instancesOf } from "../../core/units.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { activeRun, updateRun } from "../../jobs/core/runs.ts";
 import { observe } from "../../replicas/core/rollout/observe.ts";
+import { describeAbsence, findAbsence, isOnOfflineMachine } from "./offline.ts";
 import { listAllServices, listReplaced } from "./orders.ts";
 
 /** One transaction removes this many replicas of this many services. */
 const REMOVALS_MAX = 6;
 const JOB_WAIT_MS = 10 * MINUTE_MS;
+/** A reboot is usually over within this time. */
+const OFFLINE_WAIT_MS = 5 * MINUTE_MS;
 
 interface Step extends Situation {
   readonly change: Transaction;
@@ -137,7 +140,9 @@ function awaitSwitch(step: Step): void {
   if (!stopServices(step)) return;
   const volumes = listVolumes(view, restore);
   const awaited = listRecoveryChoices(view).map(({ volume }) => volume);
-  if (volumes.some(({ id, incoming }) => incoming !== undefined || awaited.includes(id))) return;
+  // A machine that has gone offline installs its data when it is back, and starts nothing on that volume before.
+  const isInstalling = (volume: VolumeRecord) => volume.incoming !== undefined && !isOnOfflineMachine(view, volume);
+  if (volumes.some((volume) => isInstalling(volume) || awaited.includes(volume.id))) return;
   if (listChildren(view, restore).some(({ end }) => end === undefined)) return;
   if (!volumes.some(({ replaced }) => (replaced?.atMs ?? 0) >= restore.createdMs) && restore.cause === "recovery")
     finish(step, true, "its volumes were not replaced, so it keeps its release");
@@ -181,9 +186,19 @@ function describeKept(view: ServiceView, { project }: ProjectRestore): string {
   return notes.map((note) => `. ${note}`).join("");
 }
 
+/** Ends a restore whose services have waited too long for a machine. Their deploy goes on when that is back. */
+function awaitMachines(step: Step, starting: string[]): void {
+  const { view, restore, nowMs } = step;
+  const absence = findAbsence(view, restore, starting);
+  const offlineMs = absence && (restore.offlineMs ?? nowMs);
+  if (absence !== undefined && isOlder(step, offlineMs, OFFLINE_WAIT_MS)) finish(step, false, describeAbsence(absence));
+  else if (offlineMs !== restore.offlineMs) update(step, { offlineMs });
+}
+
 function awaitServices(step: Step): void {
   const { view, restore } = step;
-  if (listStarting(view, restore).length > 0) return;
+  const starting = listStarting(view, restore);
+  if (starting.length > 0) return awaitMachines(step, starting);
   const { kind, atMs, lostHosts = [] } = restore;
   const failures = restore.services.flatMap((name) => {
     const { failure } = view.get("service", name) ?? {};
