@@ -1,6 +1,9 @@
 // What a new cluster gets back from the off-site location. The judge checks the same at random.
+
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
+import { formatInstant } from "../../src/backups/core/sources.ts";
 import { listMembers } from "../../src/core/history.ts";
 import { defineService, type FileService, type SimOperator } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
@@ -514,6 +517,27 @@ describe("a recovery of a project that was rearranged after its last backup", ()
       operator.deploy([upgraded, app], { forgetData: ["shop_db"] }),
     );
     expect(result).toMatchObject({ images: ["app:1", "db:1"], isSuccess: true });
+  });
+
+  it("does so even if the uploads have a backup with the new release", async () => {
+    const { shop, sim, pass } = await start({});
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    const file = (version: number, more = {}) => [
+      { ...db, ...more },
+      { ...app, version, image: `app:${version}`, mounts: { "/data": "shop_uploads" } },
+    ];
+    await shop.deploy(file(1), { isPruning: true });
+    await shop.deploy(file(2, upgrade), { forgetData: ["shop_db"] });
+    await pass(5);
+    expect(sim.volume("shop_db17").backups).toEqual([]);
+    expect(sim.volume("shop_uploads").backups.at(-1)?.isAfterDeploy).toBe(true);
+    const shownMs = findRecoverableMs(sim.view, sim.volume("shop_uploads"));
+    const { sim: copy, plan, started } = await recover(shop);
+    expect(plan).toContain("the volume shop_db returns");
+    expect(plan).toContain(`the volume shop_uploads returns to ${formatInstant(shownMs ?? 0)}`);
+    expect(plan).toContain("WARNING: there are later backups, but none of shop_db17 fits their release");
+    expect(started).toContain("shop-db@1.service");
+    expect(copy.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
   });
 
   it("destroys the successor of a service that it brings back", async () => {

@@ -23,7 +23,7 @@ import {
 } from "./moments.ts";
 import { formatTime } from "./sources.ts";
 import { findPeriod, listPeriods } from "./timeline.ts";
-import { readVolumes } from "./usage.ts";
+import { listUsers, readVolumes } from "./usage.ts";
 
 export interface RestorePoint {
   readonly anchor: Backup;
@@ -36,6 +36,7 @@ export interface RestorePoint {
   readonly selections: readonly Selection[];
   /**
    * The volumes that have backups, but none from a time when this code ran. They get their last earlier one, if any.
+   * The backups of a volume that one has replaced count as its own.
    */
   readonly unmatched: readonly VolumeRecord[];
 }
@@ -149,6 +150,22 @@ function findOwnTimeMs({ data }: Part, anchor: Backup): number {
   return Math.min(anchorMs, last.replacedMs - 1);
 }
 
+/**
+ * Returns the volumes that the users of a volume have given up before a release, as they do in a major upgrade. A user
+ * of `anchored` is left out, since the point has its present data.
+ */
+function listGivenUp(
+  view: ServiceView,
+  volume: VolumeRecord,
+  release: SavedRelease,
+  anchored: VolumeRecord,
+): VolumeRecord[] {
+  const served = listUsers(view, anchored);
+  const users = listUsers(view, volume).filter((unit) => !served.includes(unit));
+  const others = [...view.all("volume").values()].filter(({ id }) => !Object.hasOwn(release.volumes, id));
+  return others.filter(({ formerUsers = [] }) => formerUsers.some((unit) => users.includes(unit)));
+}
+
 function buildPoint(
   view: ServiceView,
   volume: VolumeRecord,
@@ -177,8 +194,9 @@ function buildPoint(
         return backup !== undefined && backup.atMs < replacedMs && replacedMs <= momentMs;
       });
     const isThere = (one: Backup) => isConsistent(one) && query.isAvailable?.(one) !== false;
-    if (matched === undefined || isAbandoned)
-      unmatched.push(...part.data.filter(({ backups }) => backups.some(isThere)));
+    const hasBackup = ({ backups }: VolumeRecord) => backups.some(isThere);
+    const isSaved = (one: VolumeRecord) => hasBackup(one) || listGivenUp(view, one, release, volume).some(hasBackup);
+    if (matched === undefined || isAbandoned) unmatched.push(...part.data.filter(isSaved));
   }
   return { anchor, name, release, atMs: moment.atMs, reachMs, selections, unmatched };
 }
