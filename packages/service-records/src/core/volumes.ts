@@ -429,6 +429,8 @@ export const ProjectRestore = Undoable.extend({
   remaining: texts.optional(),
   /** For a recovery: the secrets that return with the data, and the contents that they get. */
   secrets: z.record(text, text).optional(),
+  /** For a recovery: those of `services` that only need these secrets, and keep their present definitions. */
+  keptServices: texts.optional(),
   /** For a recovery: the hosts and paths that are left without a service, although the restored release had hosts. */
   lostHosts: texts.optional(),
   /** Since when one of its services has been waiting for a machine that is offline. */

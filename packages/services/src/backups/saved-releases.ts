@@ -7,7 +7,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { SavedService } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { listOpenRestores } from "./core/holds.ts";
-import { listCurrentDrafts, listUnusedReleases, type ReleaseDraft } from "./core/saved.ts";
+import { listCurrentDrafts, listUnusedReleases, type ReleaseDraft, type ServiceDraft } from "./core/saved.ts";
 
 type Context = Pick<Parts, "view" | "registry">;
 
@@ -33,20 +33,29 @@ const listFiles = (view: ServiceView, except?: string): Set<string> =>
 const commit = (view: ServiceView, term: Term, condition: Condition, writes: readonly Write[]): Promise<boolean> =>
   term.commit([condition], [...writes, view.putSingle("volume-serial", {})]);
 
+/** Adds to the draft of a service what only its revision has. */
+export async function completeDraft(
+  { view, registry }: Context,
+  { revision, ...draft }: ServiceDraft,
+): Promise<SavedService> {
+  const { options, container } = await readRevision(registry.store, view, draft.name, revision);
+  return { ...draft, options, container };
+}
+
 /** Writes the files first, so that a record never lacks one. */
-async function save({ view, registry }: Context, term: Term, { name, release, services }: ReleaseDraft): Promise<void> {
+async function save(context: Context, term: Term, { name, release, services }: ReleaseDraft): Promise<void> {
+  const { view } = context;
   const stored = listFiles(view);
   const missing = [...services].filter(([file]) => !stored.has(file));
   // The number of a revision means another file if its service is destroyed and deployed again.
   const condition = view.unchanged("cluster", "serial");
   let writes: Write[] = [];
-  for (const [file, { revision, ...draft }] of missing) {
+  for (const [file, draft] of missing) {
     if (writes.length === PUTS_MAX) {
       if (!(await commit(view, term, condition, writes))) return;
       writes = [];
     }
-    const { options, container } = await readRevision(registry.store, view, draft.name, revision);
-    const value = JSON.stringify({ ...draft, options, container } satisfies SavedService);
+    const value = JSON.stringify(await completeDraft(context, draft));
     writes.push({ type: "put", key: view.dataKey(`saved/${file}`), value });
   }
   await commit(view, term, condition, [...writes, view.put("saved", name, release)]);

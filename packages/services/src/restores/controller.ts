@@ -1,10 +1,13 @@
 // Carries out the restores of projects.
+
 import { runDuties } from "@keelson/fleet/internal";
 import type { Parts, Term } from "@keelson/service-records";
 import { readSavedService, reconcileLoop } from "@keelson/service-records";
 import type { ProjectRestore } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { listOpenRestores } from "../backups/core/holds.ts";
+import { draftRelease } from "../backups/core/saved.ts";
+import { completeDraft } from "../backups/saved-releases.ts";
 import { readSituation, type SituationContext } from "../backups/situation.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { planRelease, type ReleaseFiles } from "./core/release.ts";
@@ -16,14 +19,17 @@ const BUSY_MS = 15_000;
 /** @throws ServiceError */
 export async function readReleaseFiles(
   { view, registry }: Pick<Parts, "view" | "registry">,
-  { release, services }: ProjectRestore,
+  { project, release, services, keptServices = [] }: ProjectRestore,
 ): Promise<ReleaseFiles> {
   const record = view.get("saved", release ?? "");
   if (release !== undefined && record === undefined)
     throw new ServiceError(`the release ${release} is no longer saved`);
+  const kept = [...draftRelease(view, project).services.values()].filter(({ name }) => keptServices.includes(name));
   const saved = [];
+  for (const draft of kept) saved.push(await completeDraft({ view, registry }, draft));
+  const isReturning = (name: string) => services.includes(name) && !kept.some((one) => one.name === name);
   for (const [name, { file }] of Object.entries(record?.services ?? {}))
-    if (services.includes(name)) saved.push(await readSavedService(registry.store, view, file));
+    if (isReturning(name)) saved.push(await readSavedService(registry.store, view, file));
   return { saved, current: await readCurrentFiles(registry.store, view, services) };
 }
 

@@ -5,7 +5,7 @@ import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { formatInstant } from "../../src/backups/core/sources.ts";
 import { listMembers } from "../../src/core/history.ts";
-import { defineService, type FileService, type SimOperator } from "../../src/testing/sim-operator.ts";
+import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
@@ -50,6 +50,23 @@ describe("a recovery", () => {
     const { sim: copy, plan } = await recover(shop);
     expect(plan).toContain("the secret key returns to its value of that time");
     expect(copy.view.get("service", "shop-db")?.good?.runtime.secrets).toEqual([{ name: "key", content: first }]);
+  });
+
+  it("changes nothing but that secret in the services that use it", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const first = sim.view.get("secret", "key")?.content;
+    const client = { name: "report", version: 1, replicas: 1, minReadyMs: 0, secrets: ["key"] };
+    // The database keeps its image, so its new version stands for a changed setting.
+    await shop.deploy([...describeShop(1, undefined, { version: 2 }), client]);
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(1);
+    const { sim: copy, plan } = await recover(shop);
+    expect(plan).toContain("the secret key returns");
+    expect(plan).not.toContain("the service");
+    expect(await new SimOperator(copy).listRunning("db")).toEqual(["v2"]);
+    for (const name of ["shop-db", "shop-report"])
+      expect(copy.view.get("service", name)?.good?.runtime.secrets).toEqual([{ name: "key", content: first }]);
   });
 
   it("does not bring back a destroyed service together with that secret", async () => {

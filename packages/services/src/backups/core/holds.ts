@@ -12,6 +12,10 @@ export const listHeld = ({ phase, services, heldServices = [] }: ProjectRestore)
     ? [...services, ...heldServices]
     : heldServices;
 
+/** Returns the services that a restore returns to its saved release. */
+export const listReturning = ({ services, keptServices = [] }: ProjectRestore): string[] =>
+  services.filter((name) => !keptServices.includes(name));
+
 export const isHolding = (restore: ProjectRestore): boolean => listHeld(restore).length > 0;
 
 /** Reports whether a restore keeps a service stopped. */
@@ -40,11 +44,12 @@ export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean 
   // A volume that is never backed up is in no saved release, however old it is.
   if (!findSchedule(view, { ...volume, isLost: undefined })) return false;
   const users = listUsers(view, volume).map((unit) => parseReplicaUnit(unit)?.service ?? "");
-  return listOpenRestores(view).some(({ cause, release = "", services, choices }) => {
+  return listOpenRestores(view).some((restore) => {
+    const { cause, release = "", choices } = restore;
     // A volume that was deleted and created again gets the backup of its predecessor.
     const isChosen = choices.some((one) => one.volume === volume.id && one.from !== undefined);
     const isLater = !isChosen && view.get("saved", release)?.volumes[volume.id] === undefined;
-    return cause === "recovery" && isLater && users.every((name) => services.includes(name));
+    return cause === "recovery" && isLater && users.every((name) => listReturning(restore).includes(name));
   });
 }
 

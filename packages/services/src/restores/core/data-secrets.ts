@@ -4,6 +4,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Choice, parseReplicaUnit, type SavedRelease } from "@keelson/service-records/schemas";
 import { findMomentMs, findReleaseOf, isOpenEnded } from "../../backups/core/choice-text.ts";
+import { draftRelease } from "../../backups/core/saved.ts";
 import { listUsers, readVolumes } from "../../backups/core/usage.ts";
 import { readOwn } from "../../core/catalog.ts";
 import { listPrerequisites } from "../../core/dependencies.ts";
@@ -12,10 +13,17 @@ import { listPrerequisites } from "../../core/dependencies.ts";
 export type Secrets = SavedRelease["secrets"];
 
 /** Returns the services of a release that use some secrets. */
-export function listSecretUsers(release: SavedRelease, secrets: readonly string[]): string[] {
+function listSecretUsers(release: SavedRelease, secrets: readonly string[]): string[] {
   const contents = secrets.map((name) => readOwn(release.secrets, name));
   const users = Object.entries(release.services).filter(([, one]) => one.contents.some((id) => contents.includes(id)));
   return users.map(([name]) => name);
+}
+
+/** Returns the services of a project that run with some secrets now. */
+export function listPresentUsers(view: ServiceView, project: string, secrets: Secrets): string[] {
+  const services = [...draftRelease(view, project).services.values()];
+  const users = services.filter(({ runtime }) => runtime.secrets.some(({ name }) => Object.hasOwn(secrets, name)));
+  return users.map(({ name }) => name);
 }
 
 /** Returns the choice whose data may store a secret. A database decides, and not a client that has volumes too. */

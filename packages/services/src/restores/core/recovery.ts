@@ -18,7 +18,7 @@ import { readVolumes } from "../../backups/core/usage.ts";
 import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
-import { listSecretUsers, selectReturningSecrets } from "./data-secrets.ts";
+import { listPresentUsers, selectReturningSecrets } from "./data-secrets.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
 
@@ -129,14 +129,12 @@ function planReturn(
     );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
   const secrets = selectReturningSecrets(view, point.release, own);
-  // A service that has been destroyed since does not return just because its secret does.
-  const members = listMembers(view, project).map(({ name }) => name);
-  const secretUsers = listSecretUsers(point.release, Object.keys(secrets)).filter((name) => members.includes(name));
-  const changed = new Set([...listOutpaced(view, point, own), ...secretUsers]);
-  const services = isWhole ? listAllServices(view, project, point.name) : [...changed].sort();
+  const returning = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point, own);
+  const keptServices = listPresentUsers(view, project, secrets).filter((name) => !returning.includes(name));
   // Unless the release returns, a volume that is no longer used is only restored on request.
   const choices = own.filter(
-    ({ volume }) => services.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
+    ({ volume }) =>
+      returning.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
   );
   if (choices.length === 0) return undefined;
   return {
@@ -147,12 +145,13 @@ function planReturn(
     createdMs: nowMs,
     phase: "stopping",
     atMs: point.atMs,
-    plan: describePlan(situation, point, { choices, scope: services, secrets: Object.keys(secrets), atMs }),
+    plan: describePlan(situation, point, { choices, scope: returning, secrets: Object.keys(secrets), atMs }),
     release: point.name,
     canUndo: false,
     choices,
     operations: [],
-    services,
+    services: [...returning, ...keptServices].sort(),
     secrets,
+    keptServices,
   };
 }

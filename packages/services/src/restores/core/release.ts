@@ -5,6 +5,8 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { isReadable } from "@keelson/service-records/core";
 import type { ProjectRestore, SavedService } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import { listReturning } from "../../backups/core/holds.ts";
+import { draftRelease } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readOwn } from "../../core/catalog.ts";
@@ -38,7 +40,7 @@ function listNeeded({ dependsOn = [] }: SavedService, all: readonly SavedService
 /** As in a rollback, a service keeps today's secrets, host names and number of replicas. @throws ServiceError */
 function propose(
   view: ServiceView,
-  { release = "" }: ProjectRestore,
+  { project, release = "", keptServices = [] }: ProjectRestore,
   service: SavedService,
   all: readonly SavedService[],
 ): Proposal {
@@ -56,7 +58,8 @@ function propose(
   if (lost !== undefined) throw new ServiceError(`${name} needs ${lost.name}, which the cluster can no longer read`);
   const after = listNeeded(service, all).filter((other) => other !== name);
   const order = { after, afterStart: after, reliesOnRestarts: true };
-  const code = findSavedCode(view, name, readOwn(view.get("saved", release)?.services ?? {}, name)?.hash);
+  const origin = keptServices.includes(name) ? draftRelease(view, project).release : view.get("saved", release);
+  const code = findSavedCode(view, name, readOwn(origin?.services ?? {}, name)?.hash);
   return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, ...order }, all);
 }
 
@@ -138,7 +141,8 @@ export function planRelease(
     const isReturning = Object.hasOwn(restore.secrets ?? {}, name);
     return isReturning && present.content !== content && present.updatedMs < restore.createdMs;
   };
-  const secrets = Object.entries({ ...view.get("saved", restore.release ?? "")?.secrets, ...restore.secrets })
+  const needed = listReturning(restore).length > 0 ? view.get("saved", restore.release ?? "")?.secrets : {};
+  const secrets = Object.entries({ ...needed, ...restore.secrets })
     .filter(([name, content]) => mustReturn(name, content))
     .map(([name, content]) => view.put("secret", name, { content, updatedMs: nowMs }));
   if (secrets.length > 0) return { conditions: guards, writes: [...secrets.slice(0, SECRETS_MAX), serial] };

@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/service-records/schemas";
-import { listRecoveryChoices } from "../../backups/core/holds.ts";
+import { listRecoveryChoices, listReturning } from "../../backups/core/holds.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { isOlder, MINUTE_MS } from "../../backups/core/policy.ts";
 import { canCancel, readPhase } from "../../backups/core/queue.ts";
@@ -186,6 +186,13 @@ function describeKept(view: ServiceView, { project }: ProjectRestore): string {
   return notes.map((note) => `. ${note}`).join("");
 }
 
+function describeDone(view: ServiceView, restore: ProjectRestore): string {
+  const { kind, atMs, release = "" } = restore;
+  if (kind === "undo") return `returned to the data and the release from before ${formatInstant(atMs)}`;
+  if (listReturning(restore).length === 0) return "restored its data, and the secrets of that time";
+  return `restored release ${view.get("saved", release)?.number} and its data`;
+}
+
 /** Ends a restore whose services have waited too long for a machine. Their deploy goes on when that is back. */
 function awaitMachines(step: Step, starting: string[]): void {
   const { view, restore, nowMs } = step;
@@ -199,17 +206,12 @@ function awaitServices(step: Step): void {
   const { view, restore } = step;
   const starting = listStarting(view, restore);
   if (starting.length > 0) return awaitMachines(step, starting);
-  const { kind, atMs, lostHosts = [] } = restore;
+  const { lostHosts = [] } = restore;
   const failures = restore.services.flatMap((name) => {
     const { failure } = view.get("service", name) ?? {};
     return failure === undefined ? [] : { name, ...failure };
   });
   const failure = failures.find(({ unit }) => unit !== undefined) ?? failures[0];
-  const number = view.get("saved", restore.release ?? "")?.number;
-  const done =
-    kind === "undo"
-      ? `returned to the data and the release from before ${formatInstant(atMs)}`
-      : `restored release ${number} and its data`;
   const problems: string[] = [];
   if (failure !== undefined) problems.push(`${failure.name} has failed: ${failure.reason}`);
   if (lostHosts.length > 0) problems.push(`no service answers at ${lostHosts.join(", ")} until you deploy the project`);
@@ -217,6 +219,6 @@ function awaitServices(step: Step): void {
   finish(
     step,
     problems.length === 0,
-    `${done}${outcome}${describeStopped(view, restore)}${describeKept(view, restore)}${describeWayBack(view, restore)}`,
+    `${describeDone(view, restore)}${outcome}${describeStopped(view, restore)}${describeKept(view, restore)}${describeWayBack(view, restore)}`,
   );
 }
