@@ -59,6 +59,7 @@ export const FEATURES = {
   renewedVolumes: onMachines("0.7.0", "--renew-anon-volumes"),
   spareAdmission: onMachines("0.7.0", "checking the free memory before a spare starts"),
   pitrScript: onMachines("0.7.0", "mounting the pitr.sh that comes with Keelson"),
+  offSiteChecks: onServers("0.7.0", "checking the off-site copies"),
   releaseDeltas: onMachines("0.7.0", "storing a release as a delta"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;

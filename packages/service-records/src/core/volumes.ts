@@ -121,6 +121,8 @@ export const VolumeRecord = z.object({
   scheduledMs: number.optional(),
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
+  /** When the last check of its off-site copies began. */
+  checkedMs: number.optional(),
   /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
   replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true, restoredMs: true })
     .extend({ operation: text, atMs: number })
@@ -144,6 +146,7 @@ export const VolumeRecord = z.object({
     .object({
       backup: Failure,
       offSite: Failure,
+      check: Failure,
       prune: Failure,
       test: Failure,
       tidy: Failure,
@@ -288,6 +291,8 @@ const Request = z
     /** For a backup: it is that of a log volume, or it follows a deploy. */
     isLog: z.boolean(),
     isAfterDeploy: z.boolean(),
+    /** For a tidy-up: it only checks that the off-site location still has the volume's backups. */
+    isCheck: z.boolean(),
     /** For a restore: the backups of a restore point. */
     choices: z.array(Choice),
     /** The earlier attempts of this operation, each by the server that had no room, or as `off-site`. */

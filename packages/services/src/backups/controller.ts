@@ -9,6 +9,7 @@ import { expireBackups } from "./core/expiry.ts";
 import { inheritLabels } from "./core/labels.ts";
 import { findLocation } from "./core/machines.ts";
 import { migrate } from "./core/migration.ts";
+import { startCheck } from "./core/off-site-checks.ts";
 import { shrinkCaches, startPrune } from "./core/pruning.ts";
 import { readPhase } from "./core/queue.ts";
 import { recoverVolumes } from "./core/recovery.ts";
@@ -43,6 +44,7 @@ const DUTIES = [
   startBases,
   saveStateIfDue,
   startScheduled,
+  startCheck,
   expireOperations,
   expireRestores,
 ];
@@ -94,7 +96,7 @@ function runOperations(context: SituationContext, term: Term): Promise<void> {
       if (!(await commit(term, stepOperation(readSituation(context), operation, measure)))) return;
       const next = view.get("operation", id) ?? operation;
       // A log volume would add several lines every minute.
-      if (next.request.isLog && next.end?.isSuccess !== false) return;
+      if ((next.request.isLog || next.request.isCheck) && next.end?.isSuccess !== false) return;
       logger.info("operation has advanced", {
         id,
         kind: next.kind,

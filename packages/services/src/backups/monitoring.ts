@@ -71,14 +71,14 @@ export function* listVolumeFacts(view: ServiceView): Iterable<Fact> {
   const restores = Array.from(view.all("restore").values(), (one) => ({
     ...one,
     subject: one.project,
-    request: { isLog: false, session: undefined },
+    request: { isLog: false, isCheck: false, session: undefined },
   }));
   for (const operation of [...view.all("operation").values(), ...restores]) {
     const { id, cause, subject, request, end } = operation;
     const kind = request.session ?? operation.kind;
     if (
       end === undefined ||
-      (cause === "schedule" && request.isLog === true) ||
+      (cause === "schedule" && (request.isLog === true || request.isCheck === true)) ||
       (cause === "schedule" && (end.isSuccess ? kind !== "test" : end.message.startsWith("postponed")))
     )
       continue;

@@ -139,6 +139,11 @@ export class SimDisks {
       store?.();
       return {};
     }
+    if (task.type === "find-missing") {
+      await pause();
+      const stored = this.#list("off-site", task.list.repository);
+      return { missing: task.list.snapshots.filter((id) => !stored.has(id)) };
+    }
     if (!("volumes" in task)) {
       await pause();
       this.#changeRepositories(machineId, task);

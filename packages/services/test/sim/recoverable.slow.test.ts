@@ -3,6 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { orderRestore } from "../../src/backups/core/orders.ts";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
 import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
@@ -182,6 +183,52 @@ describe("an imported volume that no service uses", () => {
     await sim.skip(DAY_MS);
     expect(sim.volume("shop_mail").backups).toEqual([]);
   });
+});
+
+describe.each([
+  ["without a log", {}, HOUR_MS],
+  ["with a log", LOGGED, 10 * MINUTE_MS],
+])("the deleted off-site repository of a database %s", (_, db, intervalMs) => {
+  it.each([
+    ["on a server", Infinity],
+    ["nowhere else", 0],
+  ])("is reported and replaced if its backups are %s", async (_where, capacity) => {
+    const { shop, sim, operator, pass, readStatus, problems } = await start(db);
+    const readUntilMs = async () =>
+      (await readStatus()).recoverable?.find(({ volume }) => volume === "shop_db")?.untilMs;
+    for (const { id } of sim.fleet.machines) sim.disks.capacities.set(id, capacity);
+    await sim.fleet.run(2 * MINUTE_MS);
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await pass(2);
+    const { id, backups } = sim.volume("shop_db");
+    expect(backups.at(-1)?.serverId === undefined).toBe(capacity === 0);
+    expect(await readUntilMs()).toBeDefined();
+
+    sim.disks.repositories.delete(`off-site ${id}`);
+    // `skip` would also wait for the repair.
+    const skewMs = sim.skewMs + intervalMs;
+    for (const machine of sim.fleet.machines) sim.skewsMs.set(machine, skewMs);
+    await sim.fleet.until("a check has failed", () => sim.volume("shop_db").failures.offSite !== undefined, MINUTE_MS);
+    expect(findRecoverableMs(sim.view, sim.volume("shop_db"))).toBeUndefined();
+    expect(await problems()).toMatch(/error: volume shop_db: .* been deleted from the off-site location/);
+
+    await sim.skip(15 * MINUTE_MS);
+    await pass(3);
+    expect(await problems()).not.toContain("error");
+    expect((await recover(shop)).started).toContain("shop-db@1.service");
+  });
+});
+
+it("forgets no off-site copy while the location cannot be checked", async () => {
+  const { sim, problems } = await start({});
+  const { backups } = sim.volume("shop_db");
+  sim.disks.isOffSiteDown = true;
+  await sim.skip(HOUR_MS);
+  expect(await problems()).toContain("warning: volume shop_db: checking the off-site copies failed");
+  expect(sim.volume("shop_db").backups[0]?.location).toBe(backups[0]?.location);
+  sim.disks.isOffSiteDown = false;
+  await sim.skip(HOUR_MS);
+  expect(await problems()).not.toContain("shop_db");
 });
 
 describe("an old copy", () => {

@@ -57,6 +57,8 @@ export const TaskResult = z
     changedMs: z.record(z.string(), count),
     /** The earlier snapshots that could not be uploaded, because they are missing or damaged. */
     skipped: z.array(Snapshot.shape.snapshot),
+    /** The snapshots that are no longer at an off-site location. */
+    missing: z.array(Snapshot.shape.snapshot),
     /** Why a restore test could only compare the files. */
     filesOnly: message,
     /** Why the off-site part failed, although the local part succeeded. */

@@ -161,6 +161,8 @@ export interface Tasks {
   restore: OnVolumes<VolumeRestore> & { readonly empty?: readonly VolumeRef[] | undefined };
   /** Copies snapshots from this server to an off-site location, after repairing the `damaged` repositories there. Each list ends with its newest snapshot. May set `skipped`. */
   upload: { readonly lists: readonly SnapshotList[]; readonly location: string; readonly damaged?: readonly string[] };
+  /** Sets `missing` to those of some snapshots that an off-site location lacks. It reads none of their data. */
+  "find-missing": { readonly list: SnapshotList; readonly location: string };
   /** Copies snapshots from off-site locations into temporary repositories, for a machine that cannot read them there. For `series`, see `LogReplay`. */
   fetch: {
     readonly lists: readonly (SnapshotList & { readonly location: string; readonly series?: string | undefined })[];

@@ -2,6 +2,7 @@ import type { TaskHandlers } from "../worker/work.ts";
 import { backUpVolumes } from "./backup.ts";
 import { checkLocation } from "./check-location.ts";
 import { fetchSnapshots, uploadSnapshots } from "./copy.ts";
+import { findMissingSnapshots } from "./find-missing.ts";
 import { openOffSite, openRepositories } from "./open.ts";
 import { pruneRepositories } from "./prune.ts";
 import { restoreVolumes } from "./restore.ts";
@@ -15,6 +16,7 @@ export const RESTIC_TASKS: TaskHandlers<
   | "restore"
   | "verify"
   | "upload"
+  | "find-missing"
   | "fetch"
   | "prune"
   | "save-state"
@@ -26,6 +28,7 @@ export const RESTIC_TASKS: TaskHandlers<
   restore: restoreVolumes,
   verify: verifySnapshots,
   upload: uploadSnapshots,
+  "find-missing": findMissingSnapshots,
   fetch: fetchSnapshots,
   prune: pruneRepositories,
   "save-state": saveState,

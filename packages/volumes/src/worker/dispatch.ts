@@ -33,6 +33,7 @@ const TASKS: { readonly [Type in keyof Tasks]: readonly [() => Promise<TaskHandl
   backup: [loadRestic, "restic", "rsync"],
   restore: [loadRestic, "restic"],
   upload: [loadRestic, "restic"],
+  "find-missing": [loadRestic, "restic"],
   fetch: [loadRestic, "restic"],
   prune: [loadRestic, "restic"],
   "save-state": [loadRestic, "restic"],

@@ -5,6 +5,7 @@ import type { Backup, OperationRecord, Phase, Plan, VolumeRecord } from "@keelso
 import type { MachineId, UnitName } from "@keelson/types";
 import type { Assignment, SnapshotSource, Task, VolumeRef } from "@keelson/volumes/core";
 import { findSize } from "./machines.ts";
+import { listExpected } from "./off-site-checks.ts";
 import { describeUsers } from "./policy.ts";
 import { readPhase } from "./queue.ts";
 import { describeShipment } from "./shipping.ts";
@@ -74,6 +75,24 @@ export const findFetcher = (restores: Plan["restores"] = []): MachineId | undefi
 const listFilled = ({ operation, volumes, refs }: Scene): VolumeRef[] =>
   refs.filter(({ id }) => volumes.some((volume) => volume.id === id && isFilled(operation, volume)));
 
+const findMissing = ({ serverId, location = "", volumes }: Scene): Work =>
+  volumes.map((volume) => {
+    const list = { repository: volume.id, snapshots: listExpected(volume, location) };
+    return [serverId, { type: "find-missing", list, location }];
+  });
+
+const readSnapshots = ({ targetId, restores = [] }: Scene): Work =>
+  [...Map.groupBy(restores, ({ source }) => ("serverId" in source ? source.serverId : targetId))].map(([id, some]) => [
+    id,
+    {
+      type: "verify",
+      snapshots: some.map(({ repository, backup, source, replay }) => ({
+        ...describeStored(repository, backup, source),
+        series: replay?.series,
+      })),
+    },
+  ]);
+
 const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
   open({ serverId, location, isDirect, operation, volumes }) {
     const task = { repositories: listStored(operation), damaged: listDamaged(volumes) };
@@ -91,19 +110,7 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
     };
     return [[sourceId, { ...task, type: "backup", serverId }]];
   },
-  verify: ({ targetId, restores = [] }) =>
-    [...Map.groupBy(restores, ({ source }) => ("serverId" in source ? source.serverId : targetId))].map(
-      ([id, some]) => [
-        id,
-        {
-          type: "verify",
-          snapshots: some.map(({ repository, backup, source, replay }) => ({
-            ...describeStored(repository, backup, source),
-            series: replay?.series,
-          })),
-        },
-      ],
-    ),
+  verify: (scene) => (scene.operation.request.isCheck ? findMissing(scene) : readSnapshots(scene)),
   "verify-saved"({ operation, serverId = "", location = "", isDirect, volumes }) {
     const snapshots = volumes.flatMap(({ id, backups }) =>
       backups.flatMap((one) =>

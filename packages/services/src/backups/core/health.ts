@@ -232,6 +232,7 @@ function listAdvice({ view }: Situation, volume: VolumeRecord): string[] {
   }
   if (isReplayPostponed(view, volume))
     advice.push("its backups wait until its service has started, because it was restored together with a log");
+  if (failures.check !== undefined && findLocation(view) !== undefined) advice.push(failures.check.message);
   if (failures.prune !== undefined) advice.push(failures.prune.message);
   const bases = readVolumes(view, last?.log?.volumes ?? []).flatMap((one) => one.backups.slice(-1));
   if (bases.some(({ atMs }) => atMs < (last?.log?.sinceMs ?? 0)))

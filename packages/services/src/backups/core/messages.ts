@@ -12,12 +12,12 @@ import { formatName, readVolumes } from "./usage.ts";
 const formatSeconds = (ms: number): string => `${(Math.max(0, ms) / 1_000).toFixed(1)} s`;
 
 /** Returns what an operation does in a phase. */
-export function describePhase(view: ServiceView, { plan }: OperationRecord, phase: Phase): string {
+export function describePhase(view: ServiceView, { plan, request }: OperationRecord, phase: Phase): string {
   const [target, server] = [plan?.targetId, plan?.serverId].map((id = "") => view.nameOf(id));
   const activities: Record<Phase, string> = {
     open: plan?.isDirect ? "preparing the off-site backup" : `preparing the backup on ${server}`,
     backup: plan?.isDirect ? "backing up off-site" : `backing up to ${server}`,
-    verify: "reading the backup",
+    verify: request.isCheck ? "checking the off-site copies" : "reading the backup",
     "verify-saved": "reading the backup of the present data",
     clear: `deleting the present data on ${target}`,
     upload: "copying off-site",

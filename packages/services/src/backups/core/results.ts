@@ -17,6 +17,7 @@ import { commitSwitch } from "./commit.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { addBackup } from "./loss.ts";
 import { isConsistent } from "./moments.ts";
+import { recordCheck } from "./off-site-checks.ts";
 import { isPrune } from "./pruning.ts";
 import { readPhase } from "./queue.ts";
 import { UNREPLAYED } from "./replay.ts";
@@ -72,7 +73,11 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
     })),
   trial: (success) => recordTest(success, success.result.filesOnly),
   verify(success) {
-    if (success.operation.kind === "test") recordTest(success, ONLY_READ);
+    const { view, change, operation, plan, result } = success;
+    if (operation.kind === "test") recordTest(success, ONLY_READ);
+    if (operation.request.isCheck !== true) return;
+    for (const volume of readVolumes(view, operation.volumes))
+      recordCheck(success, change, volume, { location: plan.location, missing: result.missing ?? [] });
   },
   wait({ change, operation, plan }) {
     if (plan.keepsData)
@@ -257,6 +262,7 @@ export function saveStateBeforePruning(success: Success): boolean {
 export function classifyFailure(operation: OperationRecord): Activity | undefined {
   const [phase, { kind, cause, request }] = [readPhase(operation), operation];
   if (isPrune(operation)) return "prune";
+  if (request.isCheck) return "check";
   if (kind === "tidy" || phase === "install") return "tidy";
   if (phase === "upload") return "offSite";
   if (kind === "backup") return phase?.startsWith("prune") ? "prune" : "backup";

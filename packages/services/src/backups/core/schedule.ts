@@ -8,6 +8,7 @@ import { findProject, IN_TRANSIT, readCode } from "./code.ts";
 import { addLogs, findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { chooseServer, findLocation, isOnline, listServers } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
+import { VANISHED } from "./off-site-checks.ts";
 import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, isOlder, MINUTE_MS, RETRY_MS, WEEK_MS } from "./policy.ts";
 import { createOperation, findPredecessor, listHolding, type Order } from "./queue.ts";
 import { checkReady } from "./readiness.ts";
@@ -98,7 +99,7 @@ function orderBase(situation: Situation, volume: VolumeRecord, log: VolumeRecord
   }
   const last = backups.at(-1);
   // The last attempt was inconsistent, and the next one would freeze the service again.
-  const hasFailed = last?.stamp?.lineage === lineage && ![undefined, UNREPLAYED].includes(last.inconsistency);
+  const hasFailed = last?.stamp?.lineage === lineage && ![undefined, UNREPLAYED, VANISHED].includes(last.inconsistency);
   const isTooSoon = hasFailed && !isOlder(situation, last.atMs, HOUR_MS);
   if (isTooSoon || !isOlder(situation, failures.backup?.atMs, BASE_RETRY_MS)) return undefined;
   if (!isSteady(situation, machineId) || isAwaitingReplay(view, volume) || !areUsersReady(situation, volume))
@@ -153,7 +154,7 @@ function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
   const dueMs = findDueMs(situation, volume, last?.atMs);
   if (dueMs === undefined || !isOnline(view, machineId) || !isOlder(situation, failures.backup?.atMs, RETRY_MS))
     return false;
-  if (last?.isStranded) return true;
+  if (last?.isStranded || last?.inconsistency === VANISHED) return true;
   // A reboot is over within an hour. After that another server takes over, although it has to store everything again.
   if (nowMs >= dueMs + HOUR_MS || (last?.atMs ?? scheduledMs) > nowMs + DAY_MS) return true;
   if (!isSteady(situation, machineId) || !isSteady(situation, last?.serverId ?? machineId)) return false;

@@ -25,7 +25,7 @@ import { classifyFailure, EFFECTS, restartBrokenLog, saveStateBeforePruning } fr
 import { adviseOnRoom, retryElsewhere } from "./retries.ts";
 import { planShipment } from "./shipping.ts";
 import { readStamp } from "./stamps.ts";
-import { FRESH } from "./state.ts";
+import { FRESH, URGENT } from "./state.ts";
 import { planTidy } from "./tidy.ts";
 import { type Situation, Transaction } from "./transaction.ts";
 import { findService, formatUnit, readVolumes } from "./usage.ts";
@@ -84,6 +84,7 @@ function explainCancellation({ view, operation }: Step): string | undefined {
     kind === "test" ||
     plan?.phases[0] === "prune-off-site" ||
     operation.request.isAfterDeploy === true ||
+    operation.request.isCheck === true ||
     (kind === "backup" && plan?.phases.includes("backup") === false);
   const isUrgent = (other: OperationRecord) =>
     conflicts(operation, other) &&
@@ -274,6 +275,8 @@ function succeed(step: Step, plan: Plan, result: TaskResult): void {
 function fail({ change, operation, nowMs: atMs }: Step, message: string, isRemembered = true): void {
   const activity = isRemembered ? classifyFailure(operation) : undefined;
   noteLeftovers(change, operation, isRemembered ? message : undefined);
+  // The save of the state finds out whether the whole location is gone.
+  if (activity === "check") change.updateState(URGENT);
   if (activity !== undefined)
     change.updateVolumes(operation.volumes, ({ failures }) => ({
       failures: { ...failures, [activity]: { message, atMs } },

@@ -157,8 +157,8 @@ function hasStateDirectory({ fleet }: ServiceView, unit: string, path: string): 
 /** Deletes the operations that have ended, once their clients have had time to read the result. */
 export function expireOperations({ view, nowMs }: Situation, change: Transaction): void {
   const ended = [...view.all("operation").values()].flatMap(({ id, end, cause, request }) => {
-    // Nobody waits for the backups of a log volume, which would displace all others. The volume's record has their results.
-    const isRoutine = cause === "schedule" && request.isLog === true;
+    // Nobody waits for checks, or for the backups of a log, which would displace all others. The volume's record has their results.
+    const isRoutine = cause === "schedule" && (request.isLog === true || request.isCheck === true);
     return end === undefined ? [] : { id, ageMs: isRoutine ? Infinity : Math.abs(nowMs - end.atMs) };
   });
   const expired = ended
