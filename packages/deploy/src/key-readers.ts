@@ -55,7 +55,7 @@ export function readNumber({ min, max }: Range): Reader<number | undefined> {
 export function readDuration({ min, max }: Range): Reader<number | undefined> {
   return readOne(`a duration from ${min / 1_000}s to ${max / 1_000}s`, (text) => {
     const ms = parseDuration(text);
-    return ms !== undefined && ms >= min && ms <= max ? ms : undefined;
+    return ms >= min && ms <= max ? ms : undefined;
   });
 }
 

@@ -15,12 +15,12 @@ import { defaultTo, type Reader, readDuration, readList, readNumber, readOne, un
 import {
   acceptPattern,
   DAY_MS,
-  parseDuration,
   parseFence,
   parseHost,
   parseListener,
   parsePort,
   parseSizeLimit,
+  parseTimeout,
 } from "./key-values.ts";
 import { readNameServers, readNetworks } from "./network-keys.ts";
 import { readBackup, readCommand, readLivePaths, readLogPath } from "./volume-keys.ts";
@@ -52,7 +52,7 @@ interface Row<Field extends keyof Fields> {
 const parseName = acceptPattern(SYNTAX.name);
 const parseHostName = (text: string) => (SYNTAX.host.test(text) && !text.startsWith("*") ? text : undefined);
 const readBoolean = readOne("true or false", parseBoolean);
-const readTimeout = readOne("a duration such as 30 or 2min", parseDuration);
+const readTimeout = readOne("a duration such as 30 or 2min", parseTimeout);
 const readFence = readOne("true, false, or a duration from 6s to 1h", parseFence);
 
 /** The keys of a service, by the field that they set. A field of the schema without a row does not compile. */
@@ -126,7 +126,7 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     ),
   },
   surge: { key: "Surge", part: "settings", read: readBoolean },
-  drainMs: { key: "DrainSec", part: "runtime", read: defaultTo(30_000, readTimeout) },
+  drainMs: { key: "DrainSec", part: "runtime", read: defaultTo(30_000, readDuration({ min: 0, max: DAY_MS })) },
   schedule: {
     key: "Schedule",
     part: "settings",
@@ -175,8 +175,7 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     key: "TimeoutStartSec",
     section: "Service",
     part: "settings",
-    // For systemd, 0 means no timeout. A deploy waits for one day at most.
     read: (spec, entries) =>
-      (readTimeout(spec, entries) ?? readTimeout(spec, spec.values("Service", "TimeoutSec")) ?? 300_000) || DAY_MS,
+      readTimeout(spec, entries) ?? readTimeout(spec, spec.values("Service", "TimeoutSec")) ?? 300_000,
   },
 };

@@ -17,7 +17,15 @@ export function parseInteger(text: string, min: number, max: number): number | u
   return /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max ? Number(text) : undefined;
 }
 
-export const parseDuration: Parser<number> = (text) => Math.round(Math.min(parseTimeSpan(text), DAY_MS));
+/** Returns Infinity for `infinity`. */
+export const parseDuration = (text: string): number => Math.round(parseTimeSpan(text));
+
+/** For systemd, 0 and `infinity` mean no timeout. A deploy needs one, and then waits for a day. */
+export function parseTimeout(text: string): number | undefined {
+  const ms = parseDuration(text);
+  if (ms === 0 || ms === Infinity) return DAY_MS;
+  return Number.isSafeInteger(ms) ? ms : undefined;
+}
 
 /** Returns 0 for `false`. */
 export function parseFence(text: string): number | undefined {
