@@ -308,6 +308,20 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await recover("end")).toBe("6");
   });
 
+  it("does not silently end the archiving that a database has configured", async () => {
+    box = await PostgresBox.create(17);
+    await box.start("docker-entrypoint.sh", "postgres");
+    await sql("ALTER SYSTEM SET archive_mode = on");
+    await sql("ALTER SYSTEM SET archive_command = 'true'");
+    await box.stop();
+    await expect(box.start()).rejects.toThrow("has its own archive_command");
+    await box.start("-c", "archive_mode=off");
+    await flush();
+    await box.stop();
+    await box.start();
+    expect(box.output).toContain("has its own archive_command");
+  });
+
   it("refuses a command that would ignore the request or the archive", async () => {
     await begin();
     await restore("end");

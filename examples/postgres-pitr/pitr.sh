@@ -288,6 +288,21 @@ prepare() {
 AS_POSTGRES=()
 if ((EUID == 0)); then AS_POSTGRES=("$(command -v gosu || echo su-exec)" postgres); fi
 
+# Prints a setting of the server whose command follows. Prints nothing if there is no configuration yet, or this version lacks the setting.
+read_setting() { "${AS_POSTGRES[@]}" postgres -C "$1" "${@:3}" 2>/dev/null || :; }
+
+# The flags of this script override the configuration files, which would end the archiving that a database does by itself.
+check_own_archiving() {
+  local own problem
+  [[ $(read_setting archive_mode "$@") == @(on|always) ]] || return 0
+  own=$(read_setting archive_command "$@")$(read_setting archive_library "$@")
+  [[ $own ]] || return 0
+  problem="PostgreSQL's configuration has its own archive_command or archive_library, which cannot be combined with $SELF"
+  # A database that already runs with this script must not stay down after a reboot.
+  [[ -e $MARKER ]] || fail "$problem. Remove that setting, or add -c archive_mode=off to the command to give up that archive"
+  say "$problem. Remove that setting"
+}
+
 start() {
   local child
   # An entrypoint in a Compose file also resets the image's command.
@@ -300,8 +315,9 @@ start() {
   [[ -d $LOG ]] || fail "$LOG does not exist. Mount a volume there, or set PITR_LOG to its mount point"
   if ((EUID == 0)); then find "$LOG" ! -user postgres -exec chown -h postgres {} +; fi
   [[ -w $LOG ]] || fail "the user $EUID cannot write to $LOG. Remove \"user\" from the service, since the image switches to postgres by itself"
+  if ((EUID == 0)) && [[ -s $PGDATA/PG_VERSION ]]; then find "$PGDATA" ! -user postgres -exec chown -h postgres {} +; fi
+  check_own_archiving "$@"
   if [[ -s $PGDATA/PG_VERSION ]]; then
-    if ((EUID == 0)); then find "$PGDATA" ! -user postgres -exec chown -h postgres {} +; fi
     # A shell passes on no signals while a command runs in the foreground.
     "${AS_POSTGRES[@]}" bash "$SELF" prepare "$@" &
     child=$!
