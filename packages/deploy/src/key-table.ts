@@ -14,13 +14,13 @@ import { readAllowedClients, readLogins, readRedirects, readStripPrefixes, readW
 import { defaultTo, type Reader, readDuration, readList, readNumber, readOne, unlessEmpty } from "./key-readers.ts";
 import {
   acceptPattern,
-  DAY_MS,
   parseFence,
   parseHost,
   parseListener,
   parsePort,
   parseSizeLimit,
   parseTimeout,
+  parseUpToDay,
 } from "./key-values.ts";
 import { readNameServers, readNetworks } from "./network-keys.ts";
 import { readBackup, readCommand, readLivePaths, readLogPath } from "./volume-keys.ts";
@@ -53,6 +53,7 @@ const parseName = acceptPattern(SYNTAX.name);
 const parseHostName = (text: string) => (SYNTAX.host.test(text) && !text.startsWith("*") ? text : undefined);
 const readBoolean = readOne("true or false", parseBoolean);
 const readTimeout = readOne("a duration such as 30 or 2min", parseTimeout);
+const readUpToDay = readOne("a duration such as 30 or 2min", parseUpToDay);
 const readFence = readOne("true, false, or a duration from 6s to 1h", parseFence);
 
 /** The keys of a service, by the field that they set. A field of the schema without a row does not compile. */
@@ -126,7 +127,7 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     ),
   },
   surge: { key: "Surge", part: "settings", read: readBoolean },
-  drainMs: { key: "DrainSec", part: "runtime", read: defaultTo(30_000, readDuration({ min: 0, max: DAY_MS })) },
+  drainMs: { key: "DrainSec", part: "runtime", read: defaultTo(30_000, readUpToDay) },
   schedule: {
     key: "Schedule",
     part: "settings",
@@ -148,7 +149,7 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     part: "settings",
     read: readNumber(TUNING_LIMITS.healthRetries),
   },
-  healthRestartMs: { key: "HealthRestartSec", part: "settings", read: readDuration(TUNING_LIMITS.healthRestartMs) },
+  healthRestartMs: { key: "HealthRestartSec", part: "settings", read: readUpToDay },
   failOpen: { key: "FailOpen", part: "settings", read: readBoolean },
   maxConnections: { key: "MaxConnections", part: "settings", read: readNumber(TUNING_LIMITS.maxConnections) },
   ejectOutliers: { key: "EjectOutliers", part: "settings", read: readBoolean },

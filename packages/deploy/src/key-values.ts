@@ -20,6 +20,9 @@ export function parseInteger(text: string, min: number, max: number): number | u
 /** Returns Infinity for `infinity`. */
 export const parseDuration = (text: string): number => Math.round(parseTimeSpan(text));
 
+/** The records of services allow at most a day. Released versions have accepted longer times, and shortened them. */
+export const parseUpToDay = (text: string): number => Math.min(parseDuration(text), DAY_MS);
+
 /** For systemd, 0 and `infinity` mean no timeout. A deploy needs one, and then waits for a day. */
 export function parseTimeout(text: string): number | undefined {
   const ms = parseDuration(text);

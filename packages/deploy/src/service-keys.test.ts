@@ -37,6 +37,8 @@ it.each([
   ["[Service]\nTimeoutSec=0", "settings", { timeoutMs: 86_400_000 }],
   ["[Service]\nTimeoutStartSec=infinity", "settings", { timeoutMs: 86_400_000 }],
   ["[Service]\nTimeoutStartSec=3d", "settings", { timeoutMs: 259_200_000 }],
+  ["DrainSec=2d", "runtime", { drainMs: 86_400_000 }],
+  ["HealthRestartSec=infinity", "settings", { healthRestartMs: 86_400_000 }],
 ] as const)("reads %j into the %s, and leaves the other fields at their defaults", (lines, part, fields) => {
   const spec = createSpec(`[X-Fleet]\n${lines}`);
   expect(takeServiceKeys(spec)).toEqual({ ...DEFAULTS, [part]: { ...DEFAULTS[part], ...fields } });
@@ -47,8 +49,6 @@ it.each([
   ["Parallelism=0", "2: Parallelism=0 is not a number from 1 to 255"],
   ["Paralelism=2", "2: Paralelism=2 has an unknown key; did you mean Parallelism?"],
   ["MinReadySec=infinity", "2: MinReadySec=infinity is not a duration from 0s to 3600s"],
-  ["DrainSec=2d", "2: DrainSec=2d is not a duration from 0s to 86400s"],
-  ["HealthRestartSec=infinity", "2: HealthRestartSec=infinity is not a duration from 0s to 86400s"],
   ["HealthIntervalSec=0", "2: HealthIntervalSec=0 is not a duration from 0.1s to 300s"],
   ["HealthTimeoutSec=soon", "2: HealthTimeoutSec=soon is not a duration from 0.1s to 300s"],
   ["[Service]\nHealthRetries=2", "3: HealthRetries=2 belongs in the section [X-Fleet]"],
