@@ -11,6 +11,7 @@ const SHOP = { host: "shop.test", prefix: "" };
 const WWW = { host: "www.test", prefix: "" };
 const ADMIN = { host: "shop.test", prefix: "/admin" };
 const ANN = { user: "ann", hash: `{SHA}${"a".repeat(27)}=` };
+const WWW_ADMIN = { ...WWW, prefix: "/admin" };
 const PAGE = { page: "Back soon", exempt: [] };
 const TO_SHOP = [{ scope: WWW, to: "https://shop.test", status: 301 as const }];
 
@@ -60,6 +61,21 @@ it("lets no host that has stopped redirecting lead around a password", async () 
   await deploy(define("web", 2, { hosts: [SHOP, ADMIN, WWW], logins: [{ ...ANN, scope: ADMIN }], redirects: TO_SHOP }));
   await rollBack();
   expect([visit("www.test"), visit("www.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+});
+
+it.for([
+  [
+    "another service",
+    [define("web", 1, { hosts: [SHOP, WWW] }), define("admin", 1, { hosts: [WWW_ADMIN], logins: [ANN] })],
+  ],
+  ["the service itself", [define("web", 1, { hosts: [SHOP, WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] })]],
+] as const)("keeps a redirect to another service's password, if %s had the path before", async ([, first]) => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(...first);
+  const admin = define("admin", 2, { hosts: [ADMIN], logins: [{ ...ANN, user: "bob" }] });
+  await deploy(define("web", 2, { hosts: [SHOP, WWW], redirects: TO_SHOP }), admin);
+  await rollBack();
+  expect(visit("www.test", "/admin")).toBe("https://shop.test");
 });
 
 it("leads no host and no port of later code around the password of the code that a rollback starts", async () => {

@@ -2,6 +2,7 @@
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
 import { resembles } from "../../traffic/core/access/similar-paths.ts";
+import { toWildcard } from "../../traffic/core/host-rules.ts";
 import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findOwnPath, findServing, findStripped, isBelow, listServing, revealsPages } from "./own-paths.ts";
 
@@ -17,9 +18,11 @@ const listServed = (settings: Settings): Place[] =>
 
 /** Returns the earlier settings for the hosts and paths that the service has now. `taken` has the rules of other services. */
 export function moveToHosts(then: Settings, now: Settings, taken: readonly HostRule[]): Settings {
-  const redirects = moveRedirects(then, now);
+  const redirects = moveRedirects(then, now, taken);
   const routed = { ...then, hosts: now.hosts, redirects, stripPrefixes: moveStripping(then, now, now.hosts) };
-  const isFree = ({ scope }: Scoped) => scope === undefined || !isIn(taken, scope);
+  const isRedirected = (place: Place) =>
+    !isIn(now.hosts, place) && listEnclosing(readRules(routed), place)[0]?.redirect !== undefined;
+  const isFree = ({ scope }: Scoped) => scope === undefined || !(isIn(taken, scope) || isRedirected(scope));
   const inherited = copyInherited(then, routed, taken);
   const logins = [...moveList(then, routed, then.logins, now.logins), ...inherited.logins].filter(isFree);
   const ownClients = moveList(then, routed, then.allowedClients, now.allowedClients);
@@ -83,19 +86,33 @@ export function missesEarlierPaths(then: Settings, moved: Settings): boolean {
 const keepApplicable = <Entry extends Scoped>(entries: readonly Entry[] = [], hosts: readonly Place[] = []) =>
   entries.filter(({ scope }) => (scope === undefined ? hosts.length > 0 : isIn(hosts, scope)));
 
-/** An earlier redirect returns, unless it leads to a place that the service no longer serves. */
-function moveRedirects(then: Settings, now: Settings): Settings["redirects"] {
-  const recent = now.redirects?.filter(({ scope }) => scope !== undefined && !isIn(then.hosts, scope)) ?? [];
-  const earlier = keepApplicable(then.redirects, now.hosts);
+/**
+ * An earlier redirect returns, unless it leads to a place that the service no longer serves. A present one stays if
+ * another service has lists at its target, since the earlier code would lead around those.
+ */
+function moveRedirects(then: Settings, now: Settings, others: readonly HostRule[]): Settings["redirects"] {
+  const guarded = others.filter(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
+  const leadsToLists = (to: string) => {
+    const { host } = parseTarget(to);
+    return guarded.some((rule) => rule.host === host || rule.host === toWildcard(host));
+  };
+  const present = now.redirects ?? [];
+  const recent = present.filter(({ scope, to }) => scope && (!isIn(then.hosts, scope) || leadsToLists(to)));
+  const isReplaced = ({ scope }: Scoped) => recent.some((one) => scope && one.scope && isSamePlace(one.scope, scope));
+  const earlier = keepApplicable(then.redirects, now.hosts).filter((one) => !isReplaced(one));
   const merged = { ...now, redirects: [...earlier, ...recent] };
   const hasName = ({ hosts }: Settings, name: string) => hosts.some(({ host }) => host === name);
   const hasTarget = ({ to }: { to: string }) => {
-    const url = URL.parse(to);
-    const target = { host: url?.hostname ?? to, prefix: url?.pathname.replace(/\/$/, "") ?? "" };
+    const target = parseTarget(to);
     if (hasName(then, target.host) && !hasName(now, target.host)) return false;
     return findServing(readRules(then), target) === undefined || findServing(readRules(merged), target) !== undefined;
   };
   return unlessEmpty([...earlier.filter(hasTarget), ...recent]);
+}
+
+function parseTarget(to: string): Place {
+  const url = URL.parse(to);
+  return { host: url?.hostname ?? to, prefix: url?.pathname.replace(/\/$/, "") ?? "" };
 }
 
 /** A new path loses the prefixes that it lost on an earlier host. If no earlier host had it, it stays as it is now. */
