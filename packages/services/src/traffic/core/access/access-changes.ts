@@ -47,7 +47,7 @@ export function warnAboutAccess(
   const hosts = new Set([...before, ...after].flatMap(({ service, host }) => (services.includes(service) ? host : [])));
   const isAffected = ({ host }: HostRule) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
   return listServedPlaces(before, after)
-    .filter(isAffected)
+    .filter((place) => isAffected(place) && place.redirect === undefined)
     .flatMap((place) => {
       const access = dropOpenList(resolveAccess(after, place));
       // A new host name takes the place of those that its service had.
