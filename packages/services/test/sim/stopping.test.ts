@@ -136,3 +136,17 @@ it.for(["stopProject", "startProject"] as const)("%s reaches no service of anoth
   await expect(user.call(call, { services: ["other"] }, PROJECT)).rejects.toThrow("shop has no service other");
   await expect(user.call(call, {}, "none")).rejects.toThrow("project none does not exist");
 });
+
+it("keeps the new number of replicas if scaling up from 0 fails for a while", async () => {
+  const { sim, user, listUnits, finish, read } = await start([DB]);
+  await finish(user.call("scale", { replicas: 0 }, "shop-db"));
+  const drain = (cordon: "drain" | undefined) =>
+    sim.fleet.drive(
+      Promise.all(sim.fleet.machines.map(({ id }) => sim.fleet.writer.setCordon(id, "operator", cordon))),
+    );
+  await drain("drain");
+  await finish(user.call("scale", { replicas: 1 }, "shop-db"));
+  expect(await read("db")).toMatchObject({ phase: "failed", wanted: 1, ready: 0 });
+  await drain(undefined);
+  await sim.fleet.until("the database runs", () => listUnits().includes("shop-db@1.service"));
+});

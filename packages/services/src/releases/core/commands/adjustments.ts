@@ -78,7 +78,10 @@ function scaleFallbacks(next: NextState, name: string, replicas: number): void {
   const { view } = next;
   const service = next.get(name);
   const { good, wanted } = service;
-  if (good !== undefined && isOtherVersion(good, wanted)) next.update(name, { good: withReplicas(good, replicas) });
+  // A return to no replicas would turn a passing failure into an outage that nothing ends.
+  const isStarting = good?.settings.replicas === 0 && !wanted.runtime.isJob;
+  if (good !== undefined && (isStarting || isOtherVersion(good, wanted)))
+    next.update(name, { good: withReplicas(good, replicas) });
 
   const deployment = findDeployment(view, service);
   const member = deployment && readOwn(deployment.services, name);
