@@ -128,7 +128,7 @@ async function followOne(
       if (service.amendments === undefined && kept.length > 0)
         io.err(`WARNING: ${name} keeps the new ${kept.join(" and ")}, because only a deploy lifts a restriction`);
       backup?.suggestRestore(service);
-      return job !== undefined || phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;
+      return job !== undefined || isStillServing(service) ? 1 : EXIT_DOWN;
     }
     const run = job?.runs.findLast((one) => one.revision === revision);
     const isCompleted = service.replicas.length > 0 && service.replicas.every((one) => one.isCompleted);
@@ -181,6 +181,12 @@ function describeReplicas({ replicas, revision, job }: ServiceEntity): Progress[
   });
 }
 
+/** The units that a failed first deploy starts again are no replicas, so they are not counted as ready. */
+function isStillServing({ phase, ready, goodRevision }: ServiceEntity): boolean {
+  if (phase === "reverted") return ready > 0 || goodRevision === undefined;
+  return phase === "paused" && ready > 0;
+}
+
 function outcomeOf({ name, phase, goodRevision, ready, wanted, job, failure }: ServiceEntity): string {
   if (phase === "paused" && failure?.data === "starting")
     return [
@@ -190,8 +196,9 @@ function outcomeOf({ name, phase, goodRevision, ready, wanted, job, failure }: S
       `To stop it, even if the data is half migrated: ${goodRevision === undefined ? "deploy a corrected file" : `fleetctl rollback ${name}`}`,
     ].join("\n  ");
   if (job !== undefined) return "the next deploy runs it again";
+  if (phase === "reverted" && goodRevision === undefined) return "the earlier units are started again";
   if (phase === "reverted")
-    return goodRevision === undefined ? "the earlier units are started again" : `revision ${goodRevision} serves`;
+    return ready > 0 ? `revision ${goodRevision} serves` : `revision ${goodRevision} is back, but no replica runs`;
   if (phase === "paused")
     return `the deploy is paused with ${ready} of ${wanted} ready: deploy again, or fleetctl rollback ${name}`;
   return `${ready} of ${wanted} ready; ${goodRevision === undefined ? "there is no earlier revision" : `revision ${goodRevision} is not ready either`} (see: fleetctl status ${name})`;
