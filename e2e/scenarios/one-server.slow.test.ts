@@ -161,6 +161,11 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
     expect(await on("old", `! ${AS_ANN} fleetctl cp -L shop-web:/www/site/link stolen`)).toContain("no such file");
   });
 
+  it("does not copy over a file that is mounted on its own", async () => {
+    expect(await on("old", "! fleetctl cp /etc/marker shop-web:/www/motto")).toContain("is mounted on its own");
+    expect(await on("old", "fleetctl exec shop-web -- /bin/busybox cat /www/motto")).toContain("secret");
+  });
+
   it("forwards a port on loopback for that user, even through a restart", async () => {
     const fetchThrough = "curl -fsS -m 60 http://localhost:18080";
     const output = await on(

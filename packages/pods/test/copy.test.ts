@@ -130,3 +130,10 @@ describe("a sender that is not trusted", () => {
     ]);
   });
 });
+
+it("does not replace a file that is mounted on its own", async () => {
+  const isMountPoint = (path: Buffer) => path.toString().endsWith("/to/file");
+  const copying = unpackFiles(pack("src/a"), `${root}/to/file`, { source: "a", isMountPoint, warn });
+  await expect(copying).rejects.toThrow("is mounted on its own");
+  expect([sh("cat to/file"), list("to")]).toEqual(["old", "dir:d file:f"]);
+});

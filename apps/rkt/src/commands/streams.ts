@@ -7,7 +7,7 @@ import { networkInterfaces } from "node:os";
 import { duplexPair } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { serveTunnel, type TunnelRefusal } from "@keelson/host/tunnel";
-import { changeRoot, syncFileSystem } from "@keelson/linux/root";
+import { changeRoot, isMountPoint, syncFileSystem } from "@keelson/linux/root";
 import type { ParsedFlags } from "@keelson/pods";
 import { packFiles, unpackFiles } from "@keelson/pods/copy";
 import { CommandError, type Context } from "../io.ts";
@@ -55,7 +55,8 @@ async function copyInside({ io }: Context, direction: string, path: string, flag
   const [uid, gid = 0] = flags.one("owner")?.split(":").map(Number) ?? [];
   const owner = uid === undefined ? "as-archived" : { uid, gid };
   io.signal.addEventListener("abort", () => stdin.destroy());
-  syncFileSystem(openSync(await unpackFiles(stdin, path, { source: flags.one("name"), owner, warn }), "r"));
+  const directory = await unpackFiles(stdin, path, { source: flags.one("name"), owner, isMountPoint, warn });
+  syncFileSystem(openSync(directory, "r"));
   return 0;
 }
 

@@ -32,6 +32,11 @@ export interface UnpackOptions {
   readonly source?: string | undefined;
   /** Who owns the files. Default: this process. */
   readonly owner?: Owner | "as-archived" | undefined;
+  /**
+   * Needed to write into another mount namespace. Linux would replace such a file instead of refusing, and the
+   * container would lose its mount.
+   */
+  readonly isMountPoint?: (path: Buffer) => boolean;
   readonly warn: (message: string) => void;
 }
 
@@ -82,8 +87,13 @@ class EntryWriter implements Disposable {
     if (kind === "directory") return void this.#directories.set((this.path = this.#enter(parts)), entry);
     const directory = this.#enter(parts.slice(0, -1));
     this.path = `${directory.replace(/\/$/, "")}/${parts.at(-1) ?? ""}`;
-    if (parts.length === 0 || lstatSync(toBytes(this.path), { throwIfNoEntry: false })?.isDirectory())
+    const existing = lstatSync(toBytes(this.path), { throwIfNoEntry: false });
+    if (parts.length === 0 || existing?.isDirectory())
       throw new CopyError(`cannot replace the directory ${quotePath(this.path)} with a file`);
+    if (existing !== undefined && this.#options.isMountPoint?.(toBytes(this.path)))
+      throw new CopyError(
+        `cannot replace ${quotePath(this.path)}, because it is mounted on its own. Write into it with fleetctl exec, or change your file and deploy it`,
+      );
     const draft = (this.#draft = toBytes(`${directory}/${this.#draftName}`));
     if (kind === "file") this.#file = { fd: openSync(draft, "wx", 0o600), entry };
     else if (kind === "hardlink") linkSync(this.#findLinked(entry), draft);
