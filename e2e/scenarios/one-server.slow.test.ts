@@ -166,6 +166,12 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
     expect(await on("old", "fleetctl exec shop-web -- /bin/busybox cat /www/motto")).toContain("secret");
   });
 
+  it("reports a copy as failed if the container has restarted meanwhile", async () => {
+    const restartAndRead = "head -c 1 >/dev/null; fleetctl restart shop-web </dev/null >/dev/null; cat >/dev/null";
+    const output = await on("old", `set -o pipefail; ! fleetctl cp shop-web:/www/site - | { ${restartAndRead}; }`);
+    expect(output).toContain("the container has stopped during the copy");
+  });
+
   it("forwards a port on loopback for that user, even through a restart", async () => {
     const fetchThrough = "curl -fsS -m 60 http://localhost:18080";
     const output = await on(

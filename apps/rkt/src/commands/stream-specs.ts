@@ -14,7 +14,7 @@ export const STREAM_COMMANDS: Readonly<Record<string, CommandSpec>> = {
       name: { kind: "value", hint: "NAME", help: "copy the archive's one file or directory, NAME, to PATH as cp does" },
       "as-user": { kind: "switch", help: "give the files to the app's user, unless that is root" },
       owner: { kind: "value", hint: "UID:GID", help: "internal: the IDs of that user" },
-      inside: { kind: "switch", help: "internal: descriptor 3 is the root of the container" },
+      inside: { kind: "value", hint: "PID", help: "internal: descriptor 3 is the root of this process" },
     },
     act: async (context, flags) => await (await load()).files(context, flags),
   },

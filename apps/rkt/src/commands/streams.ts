@@ -13,8 +13,11 @@ import { packFiles, unpackFiles } from "@keelson/pods/copy";
 import { CommandError, type Context } from "../io.ts";
 
 const SELF = [process.execPath, ...process.argv.slice(1, 2)];
-/** Opens the root of the process `$0` as descriptor 3, while that is still permitted. */
-const OPEN_ROOT = 'exec "$@" 3<"/proc/$0/root"';
+/**
+ * Opens the root of the process `$0` as descriptor 3, while that is still permitted. Descriptor 4 keeps its volumes
+ * mounted, so that the copy never meets the directories beneath them.
+ */
+const OPEN_ROOT = 'exec "$@" 3<"/proc/$0/root" 4<"/proc/$0/ns/mnt"';
 const ROOT_DESCRIPTOR = 3;
 /** Without `sys_ptrace`, the links in a container's /proc lead to no process of the machine, even with `pid: host`. */
 const CAPABILITIES = "-all,+chown,+dac_override,+fowner,+fsetid,+sys_chroot";
@@ -26,7 +29,8 @@ export async function files(context: Context, flags: ParsedFlags): Promise<numbe
   const [direction, pod, path, other] = flags.words;
   if ((direction !== "read" && direction !== "write") || pod === undefined || path === undefined || other !== undefined)
     throw new CommandError("give read or write, a pod and a path");
-  if (flags.is("inside")) return await copyInside(context, direction, path, flags);
+  const container = Number(flags.one("inside"));
+  if (container > 0) return await whileRunning(container, () => copyInside(context, direction, path, flags));
   const { pid, user } = await (await context.pods()).findProcess(pod);
   const [ours, theirs] = [statSync("/"), statSync(`/proc/${pid}/root`)];
   if (ours.dev === theirs.dev && ours.ino === theirs.ino) throw new CommandError(`pod ${pod} is still starting`);
@@ -39,8 +43,25 @@ export async function files(context: Context, flags: ParsedFlags): Promise<numbe
     ...(name === undefined ? [] : [`--name=${name}`]),
     ...(flags.is("as-user") && user.uid !== 0 ? [`--owner=${user.uid}:${user.gid}`] : []),
   ];
-  const inside = [...SELF, "files", "--inside", ...options, "--", direction, pod, path];
+  const inside = [...SELF, "files", `--inside=${pid}`, ...options, "--", direction, pod, path];
   return await context.io.become(["sh", "-c", OPEN_ROOT, String(pid), ...enter, ...restrict, ...inside]);
+}
+
+/** The files of a container that has ended may have been deleted, or moved to another machine. @throws CommandError */
+async function whileRunning(pid: number, copy: () => Promise<number>): Promise<number> {
+  const [result] = await Promise.allSettled([copy()]);
+  if (!isRunning(pid)) throw new CommandError("the container has stopped during the copy. Repeat it once it runs");
+  if (result.status === "rejected") throw result.reason;
+  return result.value;
+}
+
+/** It needs no /proc. A process of another user answers with EPERM. */
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+  }
 }
 
 /** After the change of the root, every path and link stays in the container. No module may be loaded from then on. */
@@ -88,9 +109,8 @@ async function serveInside({ isRoot }: Context, pid: number): Promise<number> {
     process.setgid?.(NOBODY);
     process.setuid?.(NOBODY);
   }
-  const isAlive = () => statSync(`/proc/${pid}`, { throwIfNoEntry: false }) !== undefined;
-  const server = serveTunnel(transport, async (port) => (isAlive() ? await dial(port) : "gone"));
-  using _ = setInterval(() => isAlive() || server.close(), WATCH_MS);
+  const server = serveTunnel(transport, async (port) => (isRunning(pid) ? await dial(port) : "gone"));
+  using _ = setInterval(() => isRunning(pid) || server.close(), WATCH_MS);
   await server.closed;
   await new Promise((resolve) => process.stdout.write("", resolve));
   return 0;
