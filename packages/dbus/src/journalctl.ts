@@ -1,11 +1,16 @@
 import { spawn } from "node:child_process";
 import { linesOf } from "@keelson/host/lines";
 import { parseJsonObject } from "@keelson/types";
-import { type JournalEntry, type JournalOptions, type JournalQuery, UnitManagerError } from "@keelson/unit";
+import {
+  JOURNAL_TEXT_MAX,
+  type JournalEntry,
+  type JournalOptions,
+  type JournalQuery,
+  UnitManagerError,
+} from "@keelson/unit";
 
 /** Maximum number of earlier lines per call. */
 const LINES_MAX = 10_000;
-const OUTPUT_LENGTH_MAX = 32 << 20;
 const STDERR_LENGTH_MAX = 2000;
 
 /** Reads a unit's journal through journalctl(1), since the file format is internal to systemd. */
@@ -58,15 +63,10 @@ export async function searchJournal(
         field("_PID") === "1",
         `${field("_HOSTNAME")} ${field("SYSLOG_IDENTIFIER")}[${field("_PID")}]`,
       ];
-      entries.push({
-        atMs,
-        unit: field(isManager ? "UNIT" : "_SYSTEMD_UNIT"),
-        source,
-        isManager,
-        text: field("MESSAGE"),
-      });
-      length += line.length;
-      if (entries.length >= Math.min(lines, LINES_MAX) || length > OUTPUT_LENGTH_MAX) break;
+      const text = field("MESSAGE");
+      entries.push({ atMs, unit: field(isManager ? "UNIT" : "_SYSTEMD_UNIT"), source, isManager, text });
+      length += text.length;
+      if (entries.length >= Math.min(lines, LINES_MAX) || length > JOURNAL_TEXT_MAX) break;
     }
   } catch (error) {
     // journalctl fails without a message if no entry matches, and with this one if no unit does.

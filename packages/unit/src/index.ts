@@ -29,6 +29,7 @@ export {
 } from "./errors.ts";
 export { EXEC_COMMANDS_MAX, type ExecCommand, expandVariables, parseExec } from "./exec.ts";
 export { type GlobResult, globMatches, matchGlob } from "./glob.ts";
+export { JOURNAL_TEXT_MAX } from "./journal-limits.ts";
 export {
   isInstance,
   isTemplate,

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
 import { forEachParallel } from "@keelson/types";
-import { globMatches, type JournalEntry, type JournalQuery } from "@keelson/unit";
+import { globMatches, JOURNAL_TEXT_MAX, type JournalEntry, type JournalQuery } from "@keelson/unit";
 import { ApiError } from "../errors.ts";
 import type { FleetClient } from "./client.ts";
 
@@ -69,8 +69,9 @@ export class ClusterJournal {
           signal,
         );
         pages.push(entries);
-        if (entries.length >= JOURNAL_LINES_MAX)
-          errors.set(name, new ApiError(413, `it has more than ${JOURNAL_LINES_MAX}, of which the last are shown`));
+        const limit = findReachedLimit(entries);
+        if (limit !== undefined)
+          errors.set(name, new ApiError(413, `it has more than ${limit}, of which the last are shown`));
       } catch (error) {
         if (!(error instanceof ApiError) || error.status === 400) throw error;
         if (this.#homes.has(id)) errors.set(name, error);
@@ -113,6 +114,13 @@ export class ClusterJournal {
     this.#cursors.set(id, { atMs, count: entries.filter((entry) => entry.atMs === atMs).length });
     return entries.filter((entry, i) => entry.atMs !== from?.atMs || i >= from.count);
   }
+}
+
+/** Returns the limit at which a machine has ended its answer, if it has. */
+function findReachedLimit(entries: readonly JournalEntry[]): string | undefined {
+  if (entries.length >= JOURNAL_LINES_MAX) return String(JOURNAL_LINES_MAX);
+  const length = entries.reduce((sum, { text }) => sum + text.length, 0);
+  return length > JOURNAL_TEXT_MAX ? `${JOURNAL_TEXT_MAX >> 20} MiB` : undefined;
 }
 
 /** Formats an entry as journalctl does, in the time zone of this process. */
