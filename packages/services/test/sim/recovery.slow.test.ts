@@ -41,6 +41,22 @@ describe("a recovery", () => {
     expect((await recover(shop)).plan).toMatch(new RegExp(`shop_db returns to .*the backup ${first?.id}`));
   });
 
+  it("does not replay what a restore has given up, although the uploads have a later backup", async () => {
+    const { shop, sim, operator, pass, now } = await start();
+    const atMs = now();
+    await pass(3);
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(2);
+    await operator.call("scale", { replicas: 0 }, "shop-db");
+    await shop.settle();
+    await shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+    await pass(5);
+    const { sim: copy } = await recover(shop);
+    const { id } = sim.volume("shop_log");
+    const log = copy.view.get("restore", "shop")?.choices.find(({ volume }) => volume === id);
+    expect(log?.replay).toMatchObject({ untilMs: atMs });
+  });
+
   it("gives a database the secret that it had when its data was backed up", async () => {
     const { shop, sim, operator, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;

@@ -102,6 +102,8 @@ interface PointQuery {
   readonly isAvailable?: Availability | undefined;
   /** Whether the point is wanted as it was in its own time, whatever later restores have given up. */
   readonly isHistoric?: boolean;
+  /** The time that the user has asked for. No log replays what a restore had given up by then. */
+  readonly wantedMs?: number;
 }
 
 /** The release of a point, and what it gives to the volumes of its anchor. */
@@ -183,7 +185,9 @@ function buildPoint(
     const doneMs = query.isHistoric ? Math.min(query.atMs, findOwnTimeMs(part, anchor)) : query.atMs;
     const momentMs = Math.min(moment.atMs, doneMs);
     const restoredMs = findUnsavedRestoreMs(part.data[0], momentMs, query.isAvailable);
-    const ofPart = { atMs: restoredMs ?? reachMs, doneMs, isAvailable: query.isAvailable };
+    const { wantedMs } = query;
+    const limitMs = part.log && wantedMs !== undefined ? limitReplay(part, wantedMs, query.isAvailable) : Infinity;
+    const ofPart = { atMs: Math.min(restoredMs ?? reachMs, limitMs), doneMs, isAvailable: query.isAvailable };
     const matched = chooseMatching(view, part, release, ofPart);
     selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
     // Otherwise restored data would be mixed with data from before that restore.
@@ -249,7 +253,7 @@ export function findPoint(
     if (best !== undefined && measureLimit(anchor) < best.reachMs) break;
     const set = findRestoredSet(view, volume);
     const untilMs = set === undefined ? atMs : limitReplay(set, atMs, isAvailable);
-    const point = buildPoint(view, volume, anchor, { project, atMs: untilMs, isAvailable });
+    const point = buildPoint(view, volume, anchor, { project, atMs: untilMs, wantedMs: atMs, isAvailable });
     if (point === undefined || !isUsable(view, volume, point)) continue;
     if (best === undefined || compareReach(point, best) > 0) best = point;
   }
