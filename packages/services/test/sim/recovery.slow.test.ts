@@ -265,6 +265,41 @@ describe.each([
   });
 });
 
+describe("a recovery that keeps the database of the old server, and restores the uploads", () => {
+  async function keepDatabase(original: SimVolumes) {
+    assert(original.volume("shop_db").machineId === "m1" && original.volume("shop_uploads").machineId !== "m1");
+    const { sim, user } = await recoverElsewhere(original, () => {}, { reusesServer: true });
+    onTestFinished(() => sim[Symbol.asyncDispose]());
+    await sim.fleet.run(2 * MINUTE_MS);
+    await user.call("undoVolume", { volume: "shop-db" });
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(sim.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
+    return { sim, user };
+  }
+
+  it("keeps the password that the database has got since its backup", async () => {
+    const { shop, sim: original, operator, pass } = await start({});
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(1);
+    const { sim } = await keepDatabase(original);
+    const content = original.view.get("secret", "key")?.content;
+    expect(sim.view.get("service", "shop-db")?.good?.runtime.secrets).toEqual([{ name: "key", content }]);
+  });
+
+  it("keeps the release that has migrated the database since", async () => {
+    const { shop, sim: original, pass } = await start({});
+    original.disks.onTask = ({ task }) => {
+      if (task.type === "upload") throw new Error("the bucket is full");
+      return 100;
+    };
+    await shop.deploy(describeShop(2));
+    await pass(2);
+    const { user } = await keepDatabase(original);
+    expect(await user.listRunning("web")).toEqual(["v2"]);
+  });
+});
+
 describe("a recovery takes the newest data", () => {
   const readRows = (sim: SimVolumes) => sim.volume("shop_db").backups.at(-1)?.id ?? "none";
   const deployAs = async (

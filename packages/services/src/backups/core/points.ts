@@ -260,21 +260,21 @@ export function findPoint(
   return best;
 }
 
-/**
- * The rows of a database must not wait for the next backup of a client's volume, such as the uploads. That one is
- * only ever older. Nor must they wait for another store that the database does not need, unless that has a migration.
- */
 function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint): boolean {
-  if (isComplete(point) || point.anchor.log !== undefined) return true;
-  const ofAnchor = listDependents(view, anchored);
-  const isOfClient = (volume: VolumeRecord) => {
-    const own = listDependents(view, volume);
-    return own.length > 0 && own.length < ofAnchor.length && own.every((one) => ofAnchor.includes(one));
-  };
-  const owners = listOwners(view, anchored);
-  const isIndependent = (volume: VolumeRecord) =>
-    owners.length > 0 && !listDependents(view, volume).some((one) => owners.includes(one) || isMigration(one.wanted));
-  return point.unmatched.every((volume) => isOfClient(volume) || isIndependent(volume));
+  return point.anchor.log !== undefined || point.unmatched.every((volume) => mayLagBehind(view, volume, anchored));
+}
+
+/**
+ * Reports whether a volume may have data from an earlier release than a database. That holds for a client's volume,
+ * such as the uploads. It also holds for another store that the database does not need, unless that has a migration.
+ */
+export function mayLagBehind(view: ServiceView, volume: VolumeRecord, database: VolumeRecord): boolean {
+  const ofDatabase = listDependents(view, database);
+  const own = listDependents(view, volume);
+  const isOfClient = own.length > 0 && own.length < ofDatabase.length && own.every((one) => ofDatabase.includes(one));
+  const owners = listOwners(view, database);
+  const isIndependent = owners.length > 0 && !own.some((one) => owners.includes(one) || isMigration(one.wanted));
+  return isOfClient || isIndependent;
 }
 
 export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;

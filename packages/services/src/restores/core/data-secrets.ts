@@ -27,7 +27,7 @@ export function listPresentUsers(view: ServiceView, project: string, secrets: Se
 }
 
 /** Returns the choice whose data may store a secret. A database decides, and not a client that has volumes too. */
-function findKeeper(view: ServiceView, release: SavedRelease, choices: readonly Choice[], secret: string) {
+export function findKeeper(view: ServiceView, release: SavedRelease, choices: readonly Choice[], secret: string) {
   const listOwn = (service: string) => {
     const isOwn = (unit: string) => parseReplicaUnit(unit)?.service === service;
     const isUsed = ({ volume }: Choice) => readVolumes(view, [volume]).some((one) => listUsers(view, one).some(isOwn));

@@ -16,6 +16,7 @@ import { instancesOf } from "../../core/units.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { activeRun, updateRun } from "../../jobs/core/runs.ts";
 import { observe } from "../../replicas/core/rollout/observe.ts";
+import { adaptToKeptVolumes } from "./kept-volumes.ts";
 import { describeAbsence, findAbsence, isOnOfflineMachine } from "./offline.ts";
 import { listAllServices, listReplaced } from "./orders.ts";
 
@@ -144,10 +145,11 @@ function awaitSwitch(step: Step): void {
   const isInstalling = (volume: VolumeRecord) => volume.incoming !== undefined && !isOnOfflineMachine(view, volume);
   if (volumes.some((volume) => isInstalling(volume) || awaited.includes(volume.id))) return;
   if (listChildren(view, restore).some(({ end }) => end === undefined)) return;
+  const adapted = adaptToKeptVolumes(view, restore);
   if (!volumes.some(({ replaced }) => (replaced?.atMs ?? 0) >= restore.createdMs) && restore.cause === "recovery")
     finish(step, true, "its volumes were not replaced, so it keeps its release");
-  else if (restore.services.length === 0) finish(step, true, "its release fits the restored data");
-  else update(step, { phase: "releasing", remaining: restore.services });
+  else if (adapted.services.length === 0) finish(step, true, "its release fits the restored data");
+  else update(step, { ...adapted, phase: "releasing", remaining: adapted.services });
 }
 
 /** Returns the services that a restore has deployed, and that are not ready yet. */
