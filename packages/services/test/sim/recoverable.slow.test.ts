@@ -289,3 +289,10 @@ describe("an old copy", () => {
     expect(listCopies()).toEqual([]);
   });
 });
+
+it("goes on shipping the log after a one-off command has used its volume", async () => {
+  const { sim, operator, pass, now } = await start();
+  await operator.call("runCommand", { command: ["psql"] }, "shop-db");
+  await pass(10);
+  expect(now() - (findRecoverableMs(sim.view, sim.volume("shop_db")) ?? 0)).toBeLessThan(2 * MINUTE_MS);
+});

@@ -50,7 +50,8 @@ export function findSchedule(
   { isDeploying = false } = {},
 ): Schedule | undefined {
   if (volume.isLost || !hasData(view, volume)) return undefined;
-  const users = listUsers(view, volume);
+  // The record of a one-off command has `Backup=false`, which must not overrule the service that it borrows from.
+  const users = listUsers(view, volume).filter((unit) => findService(view, unit)?.isOneOff !== true);
   if (users.length === 0 && volume.awaitsService === true && !volume.isRemoved)
     return isBackedUpByDefault(volume) ? "daily" : undefined;
   const values = users.map((unit) => readSettings(view, unit).backup);
