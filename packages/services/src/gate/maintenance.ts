@@ -6,9 +6,9 @@ import { listMembers } from "../core/history.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-settings.ts";
 import { recallExposure } from "./exposure.ts";
-import type { Difference, NextState } from "./next-state.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
 
-/** Gives a service the page that its project shows at a host or path that the service is about to get. */
+/** Gives a service that gets a host or a path the page that its project shows there, or at all its hosts. */
 export function keepMaintenancePages(next: NextState, differences: readonly Difference[]): void {
   for (const { name, before } of differences) {
     const after = next.find(name);
@@ -48,14 +48,12 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
   const owners = places.map((place) => listEnclosing(rules, place)[0]?.service);
   const hasPlace = ({ name, wanted }: ServiceRecord) =>
     owners.includes(name) || wanted.settings.hosts.some((one) => places.some((place) => isSamePlace(one, place)));
-  // A rollback or a restore opens no further host of a project that is closed as a whole.
+  // A service that goes may have been renamed together with its host.
+  const isGoing = ({ name }: ServiceRecord) => !isLive(next.find(name)) || next.listOrphans().includes(next.get(name));
   const isAllClosed = members.every(
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
-  const ofProject = isAllClosed && next.author === "command" ? closed[0] : undefined;
-  // A deploy can rename a service and its host together.
-  const pruned = next.listOrphans().find(({ maintenance }) => maintenance !== undefined);
-  const source = closed.find(hasPlace) ?? ofProject ?? (next.author === "deploy" ? pruned : undefined);
+  const source = closed.find(hasPlace) ?? closed.find(isGoing) ?? (isAllClosed ? closed[0] : undefined);
   const isReturning = next.author === "command" && !members.some(({ name }) => name === service.name);
   const own = isReturning ? recallExposure(next.view, service.wanted.runtime.project, service.name) : undefined;
   return source?.maintenance ?? own?.maintenance;

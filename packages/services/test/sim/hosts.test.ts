@@ -177,11 +177,34 @@ it("shows the maintenance page also at a path that another service takes over", 
   expect(visit("shop.test", "/admin")).toBe("the maintenance page");
 });
 
-it("keeps the maintenance page when a service and its host are renamed together", async () => {
+it.for<Partial<FileService>>([{}, { mounts: { "/data": "files" } }])(
+  "keeps the maintenance page when a service with %j and its host are renamed together",
+  async (more) => {
+    const { deploy, setPage, visit } = await start();
+    const blog = define("blog", 1, { hosts: [{ host: "blog.test", prefix: "" }] });
+    await deploy(define("web", 1, { hosts: [SHOP], ...more }), blog);
+    await setPage("shop-web", PAGE);
+    await deploy(define("site", 1, { hosts: [WWW], ...more }), blog);
+    expect([visit("www.test"), visit("blog.test")]).toEqual(["the maintenance page", "shop-blog for all"]);
+  },
+);
+
+it("keeps the maintenance page of a volume when such a rename is rolled back", async () => {
+  const { deploy, rollBack, setPage, visit } = await start();
+  const blog = define("blog", 1, { hosts: [{ host: "blog.test", prefix: "" }] });
+  const mounts = { "/data": "files" };
+  await deploy(define("web", 1, { hosts: [SHOP], mounts }), blog);
+  await deploy(define("site", 1, { hosts: [WWW], mounts }), blog);
+  await setPage("shop-site", PAGE);
+  await rollBack();
+  expect(visit("shop.test")).toBe("the maintenance page");
+});
+
+it("opens no further host of a project that shows the maintenance page at all of them", async () => {
   const { deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));
   await setPage("shop-web", PAGE);
-  await deploy(define("site", 1, { hosts: [WWW] }));
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("site", 1, { hosts: [WWW] }));
   expect(visit("www.test")).toBe("the maintenance page");
 });
 
