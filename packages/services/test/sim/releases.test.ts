@@ -530,3 +530,12 @@ it("asks for the number of a release after a rollback has failed halfway", async
   await rollBack(1);
   expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v1"]]);
 });
+
+it("refuses to roll back to a database that another service has replaced, until the user names the newer data", async () => {
+  const store = (name: string) => ({ name, version: 1, replicas: 1, mounts: { "/data": name } });
+  const { user, finish, rollBack, read } = await start([store("db"), web(1, { after: ["db"] })]);
+  await finish(user.deploy([store("pg"), web(2, { after: ["pg"] })], { isPruning: true, forgetData: ["db"] }));
+  await expect(rollBack()).rejects.toThrow(/shop-db would return with the old data in db.*add --forget-data pg,/);
+  await finish(user.call("rollbackProject", { forgetData: ["pg"] }, PROJECT));
+  expect([read("db")?.phase, read("pg")?.phase]).toEqual(["deployed", "deployed"]);
+});
