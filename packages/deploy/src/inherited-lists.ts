@@ -1,5 +1,5 @@
 // The cluster sees only the services that a command sends. It cannot know that the rest of their file protects them.
-import { listInheritedLists } from "@keelson/services/definition";
+import { listInheritedLists, listShieldedPaths } from "@keelson/services/definition";
 import { DeployError } from "./host.ts";
 import { KEY_TABLE } from "./key-table.ts";
 import { takeServiceKeys } from "./service-keys.ts";
@@ -10,6 +10,8 @@ export interface DeployedLists {
   readonly name: string;
   readonly release?: number;
   readonly access?: readonly AccessRow[];
+  /** Its hosts are among them, as URLs. */
+  readonly endpoints?: readonly string[];
 }
 
 interface AccessRow {
@@ -21,7 +23,8 @@ interface AccessRow {
 const COLUMNS = { logins: "users", allowedClients: "networks" } as const;
 
 /**
- * Checks that the cluster already has each list that one of the `sent` services inherits from the other ones.
+ * Checks that the cluster already has each list that one of the `sent` services inherits from the other ones, and
+ * each restricted path that those take out of its new hosts.
  *
  * @param specs all services of the file, by their names in the cluster
  * @throws DeployError
@@ -41,6 +44,17 @@ export function checkInheritedLists(
     if (isUnknown || (deployed !== undefined && covers(deployed))) continue;
     throw new DeployError(
       `${place} of ${service} inherits ${KEY_TABLE[kind].key}= from ${from.service}, but the cluster does not have that list yet. Deploy ${from.service} too, or give ${service} a list of its own`,
+    );
+  }
+  const isServed = (service: string, place: string) => {
+    const { endpoints = [] } = existing.find(({ name }) => name === service) ?? {};
+    return endpoints.includes(`http://${place}`) || endpoints.includes(`https://${place}`);
+  };
+  for (const { service, place, outer } of listShieldedPaths(settings)) {
+    if (!sent.includes(outer.service) || sent.includes(service)) continue;
+    if (isServed(service, place) || isServed(outer.service, outer.place)) continue;
+    throw new DeployError(
+      `${place} would lead to ${outer.service} without its restrictions, because the cluster does not have that path of ${service} yet. Deploy ${service} too`,
     );
   }
 }

@@ -45,3 +45,16 @@ it("refuses a path without the service from which it inherits a list, unless the
   expect(selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access }])).toHaveLength(1);
   expect(selectServices(specs, ["web"], [])).toHaveLength(2);
 });
+
+const SITE_WITH_ADMIN = `services:
+  web: {image: web, x-fleet: {Port: 80/http, Host: b.test}}
+  admin: {image: web, x-fleet: {Port: 80/http, Host: b.test/admin, AllowIP: 192.0.2.1}}`;
+
+it("refuses a new host without the service that restricts one of its paths", async () => {
+  const specs = await readSpecs(SITE_WITH_ADMIN);
+  const select = (name: string, url: string) => selectServices(specs, ["web"], [{ name, endpoints: [url] }]);
+  expect(() => select("shop-web", "http://a.test")).toThrow("b.test/admin would lead to shop-web without");
+  expect(() => select("shop-admin", "http://a.test/admin")).toThrow("Deploy shop-admin too");
+  expect(select("shop-admin", "https://b.test/admin")).toHaveLength(1);
+  expect(select("shop-web", "http://b.test")).toHaveLength(1);
+});

@@ -1,7 +1,14 @@
-import { ACCESS_KINDS, type Access, type AccessKind, findGuard } from "@keelson/proxy/core";
+import {
+  ACCESS_KINDS,
+  type Access,
+  type AccessKind,
+  findGuard,
+  listEnclosing,
+  resolveAccess,
+} from "@keelson/proxy/core";
 import type { Ways } from "@keelson/service-records/schemas";
 import { buildRules, formatPlace } from "../host-settings.ts";
-import { dropOpenList, isCovered } from "./access-lists.ts";
+import { dropOpenList, exceeds, isCovered } from "./access-lists.ts";
 
 /** A list that a path takes from another service. Both places are written as `HOST[/PREFIX]`. */
 export interface InheritedList {
@@ -37,4 +44,28 @@ export function listInheritedLists(services: ReadonlyMap<string, Ways>): Inherit
     }
   }
   return lists;
+}
+
+/** A restricted path that one service takes out of the host of another. All are written as `HOST[/PREFIX]`. */
+export interface ShieldedPath {
+  readonly service: string;
+  readonly place: string;
+  /** The service that would answer there otherwise, with fewer restrictions, and its place. */
+  readonly outer: { readonly service: string; readonly place: string };
+}
+
+/** Returns the paths that would be open to more visitors if some service were missing. */
+export function listShieldedPaths(services: ReadonlyMap<string, Ways>): ShieldedPath[] {
+  const rules = [...services].flatMap(([name, settings]) => buildRules(name, settings));
+  return rules.flatMap((rule) => {
+    const others = rules.filter(({ service }) => service !== rule.service);
+    const [outer] = listEnclosing(others, rule);
+    if (outer === undefined || outer.redirect !== undefined) return [];
+    if (!exceeds(resolveAccess(others, rule), resolveAccess(rules, rule))) return [];
+    return {
+      service: rule.service,
+      place: formatPlace(rule),
+      outer: { service: outer.service, place: formatPlace(outer) },
+    };
+  });
 }
