@@ -3,7 +3,7 @@ import { listRetainedImages } from "@keelson/cluster-images/core";
 import { isPushed } from "@keelson/images/cluster-sources";
 import { rangeProblem } from "@keelson/proxy";
 import type { Draft, Parts } from "@keelson/service-records";
-import { listArchives, readContainerFacts, requireFeature } from "@keelson/service-records/core";
+import { listArchives, readContainerFacts, requireFeature, type ServiceView } from "@keelson/service-records/core";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, ServiceError } from "@keelson/service-records/schemas";
 import type * as z from "zod";
 import type { ChangesEntity } from "../api/entities.ts";
@@ -56,8 +56,9 @@ export async function deploy(
   // The ids of files need the cluster key, which neither bad input nor a dry run may create.
   const hasKey = view.single("keyring") !== undefined;
   const checked = await commit(parts, () => plan(services, { isDryRun: true }, hasKey ? [] : undefined));
+  const ofIdle = warnAboutIdle(view, services);
   if (given.isDryRun) {
-    const result = await describeResult(parts, checked, { isAtomic, showsEffects: true });
+    const result = joinResults([await describeResult(parts, checked, { isAtomic, showsEffects: true }), ofIdle]);
     return services.some(({ adopted }) => adopted) ? { ...result, canAdopt: true } : result;
   }
 
@@ -78,7 +79,19 @@ export async function deploy(
     });
     done.push(await describeResult(parts, committed, { isAtomic }));
   }
-  return joinResults(done);
+  return joinResults([...done, ofIdle]);
+}
+
+/** A file without a number of replicas keeps the present one. If that is 0, its deploy succeeds and runs nothing. */
+function warnAboutIdle(view: ServiceView, services: readonly Definition[]): ChangesEntity {
+  const isIdle = ({ name, settings, runtime }: Definition) =>
+    settings.replicas === undefined && !runtime.isGlobal && view.get("service", name)?.wanted.settings.replicas === 0;
+  const warnings = services
+    .filter(isIdle)
+    .map(
+      ({ name }) => `${name} does not run, because it still has 0 replicas. To start it, run fleetctl scale ${name}=1`,
+    );
+  return { changes: [], warnings };
 }
 
 async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] | undefined): Promise<Proposal> {

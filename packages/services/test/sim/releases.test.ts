@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { listDeployments } from "../../src/core/catalog.ts";
 import { planDeploy } from "../../src/releases/core/commands/deploy.ts";
-import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
+import { defineService, type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
 import { proposalOf, SimServices } from "../../src/testing/sim-services.ts";
 import { writeService } from "../../src/testing/write-service.ts";
 
@@ -538,4 +538,12 @@ it("refuses to roll back to a database that another service has replaced, until 
   await expect(rollBack()).rejects.toThrow(/shop-db would return with the old data in db.*add --forget-data pg,/);
   await finish(user.call("rollbackProject", { forgetData: ["pg"] }, PROJECT));
   expect([read("db")?.phase, read("pg")?.phase]).toEqual(["deployed", "deployed"]);
+});
+
+it("says that a deploy leaves a service at 0 replicas if its file gives no number", async () => {
+  const { user } = await start([web(1, { replicas: 0 })]);
+  const definition = defineService(web(1));
+  const services = [{ ...definition, settings: { ...definition.settings, replicas: undefined } }];
+  const { warnings } = await user.call("deploy", { services });
+  expect(warnings).toContainEqual(expect.stringContaining("run fleetctl scale shop-web=1"));
 });
