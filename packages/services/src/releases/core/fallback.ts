@@ -1,6 +1,7 @@
 // Decides what a service returns to if its rollout fails. That is always code that has run, with the number of replicas
 // that the operator has last chosen.
 
+import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
@@ -9,7 +10,7 @@ import { addYielded, NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
-import { isSamePlace } from "../../traffic/core/host-settings.ts";
+import { isSamePlace, type Place } from "../../traffic/core/host-settings.ts";
 import { namePort } from "../../traffic/core/moves.ts";
 import { listYielded } from "./earlier-settings.ts";
 
@@ -75,14 +76,18 @@ function adaptSpec(view: ServiceView, name: string, lastRun: Spec, present: Spec
 
 /**
  * The old code keeps its own hosts and restrictions, since the untried deploy has changed them only for the new code.
- * But it gets today's names and networks, and no host that belongs to another service by now.
+ * But it gets today's names and networks, and no host that was closed or belongs to another service by now.
  */
 function adaptSettings(view: ServiceView, name: string, then: Settings, now: Settings): Settings {
   const { replicas, aliases, localNames, networks } = now;
   const others = view.listedServices().filter((other) => other.name !== name);
   const taken = others.flatMap(specsOf).flatMap(({ settings }) => settings.hosts);
+  // After a rename, the old code would otherwise be left without any host.
+  const isRenamed = now.hosts.some((place) => listEnclosing(then.hosts, place).length === 0);
+  const isLost = (place: Place) =>
+    taken.some((one) => isSamePlace(one, place)) || (!isRenamed && listEnclosing(now.hosts, place).length === 0);
   let own = then;
-  for (const place of then.hosts) if (taken.some((one) => isSamePlace(one, place))) own = claimHost(place).drop(own);
+  for (const place of then.hosts.filter(isLost)) own = claimHost(place).drop(own);
   const keepOpen = (present: Settings["listeners"], earlier: Settings["listeners"] = []) =>
     present.filter(({ target }) => earlier.some((one) => one.target === target));
   return {
