@@ -8,32 +8,35 @@ import { formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-
 import { recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
-/** Gives a service that gets a host or a path the page that its project shows there, or at all its hosts. */
+/**
+ * Gives a service that gets its first hosts the page that its project shows there, or at all its hosts. A page covers
+ * a whole service, so one that already has open hosts gets none.
+ *
+ * @throws ServiceError
+ */
 export function keepMaintenancePages(next: NextState, differences: readonly Difference[]): void {
   for (const { name, before } of differences) {
     const after = next.find(name);
     if (after === undefined || after.maintenance !== undefined) continue;
     const known = before?.phase === "destroying" ? [] : (before?.wanted.settings.hosts ?? []);
-    const gained = after.wanted.settings.hosts.filter((place) => !known.some((one) => isSamePlace(one, place)));
-    const maintenance = gained.length === 0 ? undefined : findPage(next, after, gained);
+    const { hosts } = after.wanted.settings;
+    if (hosts.length === 0 || hosts.some((place) => known.some((one) => isSamePlace(one, place)))) continue;
+    const maintenance = findPage(next, after, hosts);
     if (maintenance !== undefined) next.update(name, { maintenance });
   }
   if (next.author !== "controller" && next.consent.isForced !== true) checkClosedPaths(next);
 }
 
-/**
- * A page covers a whole service, so the service above a closed path cannot show it for that path alone.
- *
- * @throws ServiceError
- */
+/** Refuses to hand a closed host or path to a service that stays open. @throws ServiceError */
 function checkClosedPaths(next: NextState): void {
   const closed = next.view.listedServices().filter(({ maintenance }) => maintenance !== undefined);
   if (closed.length === 0) return;
   const orphans = next.listOrphans();
   const rules = listWantedRules(next.list().filter((record) => !orphans.includes(record)));
   for (const { service, ...place } of listWantedRules(closed)) {
-    const heir = listEnclosing(rules, place)[0]?.service;
-    if (heir === undefined || heir === service || next.get(heir).maintenance !== undefined) continue;
+    const { service: heir, redirect } = listEnclosing(rules, place)[0] ?? {};
+    if (heir === undefined || heir === service || redirect !== undefined) continue;
+    if (next.get(heir).maintenance !== undefined) continue;
     if (next.get(heir).wanted.runtime.project !== next.get(service).wanted.runtime.project) continue;
     throw new ServiceError(
       `${formatPlace(place)} would lead to ${heir}, which shows no maintenance page. First run fleetctl maintenance on ${heir}, or fleetctl maintenance off ${service}`,
@@ -49,12 +52,14 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
   const hasPlace = ({ name, wanted }: ServiceRecord) =>
     owners.includes(name) || wanted.settings.hosts.some((one) => places.some((place) => isSamePlace(one, place)));
   // A service that goes may have been renamed together with its host.
-  const isGoing = ({ name }: ServiceRecord) => !isLive(next.find(name)) || next.listOrphans().includes(next.get(name));
+  const isNew = !members.some(({ name }) => name === service.name);
+  const isGoing = ({ name }: ServiceRecord) =>
+    isNew && (!isLive(next.find(name)) || next.listOrphans().includes(next.get(name)));
   const isAllClosed = members.every(
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
   const source = closed.find(hasPlace) ?? closed.find(isGoing) ?? (isAllClosed ? closed[0] : undefined);
-  const isReturning = next.author === "command" && !members.some(({ name }) => name === service.name);
+  const isReturning = next.author === "command" && isNew;
   const own = isReturning ? recallExposure(next.view, service.wanted.runtime.project, service.name) : undefined;
   return source?.maintenance ?? own?.maintenance;
 }

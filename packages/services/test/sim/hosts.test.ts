@@ -200,6 +200,15 @@ it("keeps the maintenance page of a volume when such a rename is rolled back", a
   expect(visit("shop.test")).toBe("the maintenance page");
 });
 
+it("gives no maintenance page to a service that has open hosts", async () => {
+  const { deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("old", 1, { hosts: [WWW] }));
+  await setPage("shop-old", PAGE);
+  await expect(deploy(define("web", 2, { hosts: [SHOP, WWW] }))).rejects.toThrow("www.test would lead to shop-web");
+  await deploy(define("web", 2, { hosts: [SHOP, WWW], redirects: TO_SHOP }));
+  expect([visit("shop.test"), visit("www.test")]).toEqual(["shop-web for all", "https://shop.test"]);
+});
+
 it("opens no further host of a project that shows the maintenance page at all of them", async () => {
   const { deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));
