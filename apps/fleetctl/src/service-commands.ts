@@ -120,7 +120,7 @@ export function addServiceCommands(add: Add, program: Command): void {
         isForced: f["force"] === true,
       }),
     )
-      .option("--force", "start the earlier code even if it has never run with the present migrations or paths")
+      .option("--force", "start the earlier code even if it does not fit the present migrations, paths or volumes")
       .addOption(forgetData())
       .option(...NO_BACKUP),
   );

@@ -34,7 +34,7 @@ export const RestartRequest = z.object({ isRecreating: z.boolean().optional() })
 /** Some services of a project, by their full names. Default: all. */
 export const MembersRequest = z.object({ services: z.array(text).min(1).max(1_000).optional() });
 const RollbackOptions = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
-  /** `--force`: the code may start even if it has never run with the present migrations or paths. Unknown to 0.6.0. */
+  /** `--force`: the code may start even if it does not fit the present migrations, paths or volumes. Unknown to 0.6.0. */
   isForced: z.boolean().optional(),
 });
 export const RollbackRequest = RollbackOptions.extend({

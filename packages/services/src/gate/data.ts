@@ -1,24 +1,29 @@
 // The rule: no data is left behind, or gets a second writer.
 import { pinAdopted } from "../data/core/adoption.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
+import { checkGivenUpVolumes } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
-import { checkReplacedStores } from "../data/core/replaced-stores.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
 export function keepDataSafe(next: NextState): void {
   const { view, consent } = next;
   const proposals = [...next.proposals.values()];
+  const rolledBack = proposals.filter(({ name }) => {
+    const { isRolledBack, wanted } = next.get(name);
+    return isRolledBack === true && wanted.release !== view.listedService(name)?.wanted.release;
+  });
   for (const proposal of proposals) {
-    const { isRolledBack, wanted } = next.get(proposal.name);
-    const isRollback = isRolledBack === true && wanted.release !== view.listedService(proposal.name)?.wanted.release;
+    const isRollback = rolledBack.includes(proposal);
     if (isRollback || next.author === "deploy")
       checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
-    if (isRollback) checkReplacedStores(view, proposal, consent);
   }
   const guarded = guardData(view, proposals, consent);
+  // A user who gives up the newer volume has already confirmed the return to the older one.
+  const isConfirmed = consent.isForced === true || (consent.forgetData ?? []).length > 0;
+  for (const proposal of isConfirmed ? [] : rolledBack) checkGivenUpVolumes(view, proposal, consent);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));

@@ -531,13 +531,20 @@ it("asks for the number of a release after a rollback has failed halfway", async
   expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v1"]]);
 });
 
-it("refuses to roll back to a database that another service has replaced, until the user names the newer data", async () => {
-  const store = (name: string) => ({ name, version: 1, replicas: 1, mounts: { "/data": name } });
-  const { user, finish, rollBack, read } = await start([store("db"), web(1, { after: ["db"] })]);
-  await finish(user.deploy([store("pg"), web(2, { after: ["pg"] })], { isPruning: true, forgetData: ["db"] }));
-  await expect(rollBack()).rejects.toThrow(/shop-db would return with the old data in db.*add --forget-data pg,/);
-  await finish(user.call("rollbackProject", { forgetData: ["pg"] }, PROJECT));
-  expect([read("db")?.phase, read("pg")?.phase]).toEqual(["deployed", "deployed"]);
+describe("a rollback to a volume that the user has given up needs --force", () => {
+  const store = (name: string, version = 1) => ({ name, version, replicas: 1, mounts: { "/data": name } });
+  const pg = store("pg");
+  it.for([
+    ["of a pruned database", [store("db"), web(1)], [pg, web(2)]],
+    ["whose successor has run beside it", [store("db"), pg, web(1)], [pg, web(2)]],
+    ["of a service that now has none", [store("db")], [pg, { name: "db", version: 2, replicas: 1 }]],
+  ] as const)("for one %s", async ([, first, second]) => {
+    const { user, finish, rollBack } = await start([...first]);
+    await finish(user.deploy(second, { isPruning: true, forgetData: ["db"] }));
+    await expect(rollBack()).rejects.toThrow("shop-db would return to the volume db, which you have given up");
+    await finish(user.call("rollbackProject", { isForced: true }, PROJECT));
+    expect(await user.listRunning("db")).toEqual(["v1"]);
+  });
 });
 
 it("says that a deploy leaves a service at 0 replicas if its file gives no number", async () => {
