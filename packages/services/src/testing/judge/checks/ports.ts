@@ -39,10 +39,14 @@ export class PortCheck implements Check {
     const { now } = rest;
     const only = findOnly(rest);
     if (only === undefined || now.table === undefined || !hasSucceeded(only, now)) return;
+    // A port stays where it is until the service that is to get it runs.
+    const unmoved = only.command.file.filter(({ name }) => !isServing(now, name)).flatMap(listWantedPorts);
     for (const service of only.command.file) {
       if (isJob(service) || !isServing(now, service.name)) continue;
-      const open = listOpenPorts(now, service.name).join();
-      const wanted = listWantedPorts(service).join();
+      const own = listWantedPorts(service);
+      const isJudged = (port: string) => own.includes(port) || !unmoved.includes(port);
+      const open = listOpenPorts(now, service.name).filter(isJudged).join();
+      const wanted = own.join();
       demand(open === wanted, "exact-access", `${service.name} has the ports [${open}] instead of [${wanted}]`);
     }
   }
