@@ -54,7 +54,7 @@ export class ReplicaCheck implements Check {
       expected.isStopped = false;
       expected.isLeftAlone = hasFlag(command, "no-revert");
     }
-    if (verb === "scale") this.#expect(readWord(command, 0)).counts = [Number(readWord(command, 1))];
+    if (verb === "scale") this.#noteScaling(readWord(command, 0), Number(readWord(command, 1)));
     // A start also starts the services that the named ones need.
     if (verb === "start") for (const name of all) this.#expect(name).isStopped &&= undefined;
     if (verb === "stop" || verb === "start" || verb === "restart")
@@ -88,6 +88,14 @@ export class ReplicaCheck implements Check {
 
   #expect(name: string): Expectation {
     return this.#expectations.getOrInsertComputed(name, () => ({}));
+  }
+
+  #noteScaling(name: string, count: number): void {
+    const expected = this.#expect(name);
+    expected.counts = [count];
+    // The user has kept the failed code on the data, which the earlier code may no longer fit.
+    const hasStayedOnData = expected.isLeftAlone && expected.hasNewerCode && this.#model.listFiles(name).some(hasData);
+    if (count === 0 && hasStayedOnData) expected.fallback = undefined;
   }
 
   #noteRestore(name: string): void {
