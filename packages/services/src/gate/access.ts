@@ -19,6 +19,7 @@ import { checkNotCutOff } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { checkHiddenPaths } from "./hidden-paths.ts";
 import { keepHostsRestricted } from "./host-access.ts";
+import { keepNetworksInternal } from "./internal-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
@@ -33,6 +34,7 @@ export function keepAccessRestricted(next: NextState): void {
   protectOldCode(next);
   if (differences.length === 0) return;
   checkNotCutOff(next);
+  keepNetworksInternal(next, differences);
   if (next.author === "deploy") checkHiddenPaths(next);
   keepHostsRestricted(next, differences);
   keepMaintenancePages(next, differences);

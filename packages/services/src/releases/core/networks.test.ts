@@ -5,6 +5,7 @@ import { explainNames } from "../../credentials/core/names.ts";
 import { explainNetworks } from "../../credentials/core/networks.ts";
 import { proposeOneOff } from "../../jobs/core/one-off.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
+import { planDestroy } from "./commands/removal.ts";
 import { listNetworkFindings } from "./networks.ts";
 
 function container(name: string, ...networks: (string | Membership)[]): Proposal {
@@ -57,6 +58,16 @@ it("keeps the new networks when a deploy is reverted", () => {
     wanted: { settings: { networks: [JAIL] } },
     failure: { kept: ["networks"] },
   });
+});
+
+it("keeps a network internal for those who have joined it when its project is destroyed", () => {
+  const joiner = container("blog-web", external(JAIL.name));
+  const cluster = new TestCluster().run(container("shop-web", JAIL)).run(joiner);
+  cluster.command((view) => planDestroy(view, "shop-web"));
+  expect(cluster.read("blog-web").wanted.settings.networks).toMatchObject([JAIL]);
+  expect(() => cluster.deploy(joiner)).toThrow("the internal network shop_jail would be opened");
+  cluster.deploy(container("blog-web", JAIL.name));
+  expect(cluster.read("blog-web").wanted.settings.networks).toEqual([{ name: JAIL.name }]);
 });
 
 it("gives a one-off command the networks of its service, but not its names or its namespace", () => {

@@ -1,0 +1,65 @@
+// A network is internal while one of its members declares that. Others may have joined it as an external network, and
+// must not reach the internet merely because the declaring service has been destroyed.
+import { listNetworks, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
+import { refusal } from "../core/proposal.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
+
+/** Keeps a network internal for its other members when the last service that declares it goes. @throws ServiceError */
+export function keepNetworksInternal(next: NextState, differences: readonly Difference[]): void {
+  const leaving = differences.filter(({ after }) => !isLive(after)).map(({ before }) => before);
+  const declared = listInternal(leaving.filter(isLive));
+  if (declared.length > 0) passOn(next, declared);
+  if (next.author === "deploy") checkHeirs(next);
+}
+
+function listInternal(records: readonly ServiceRecord[]): string[] {
+  const memberships = records.flatMap(({ wanted }) => listNetworks(wanted));
+  return memberships.filter(({ isInternal }) => isInternal).map(({ name }) => name);
+}
+
+function passOn(next: NextState, declared: readonly string[]): void {
+  const staying = next.list().filter(isLive);
+  const stillInternal = listInternal(staying);
+  const abandoned = declared.filter((network) => !stillInternal.includes(network));
+  for (const record of staying) {
+    const amended = amendBoth(record, (spec) => declareInternal(spec, abandoned));
+    if (amended !== record) next.put(amended);
+  }
+}
+
+function declareInternal(spec: Spec, names: readonly string[]): Spec {
+  const joined = listNetworks(spec).filter(({ name, isExternal }) => isExternal && names.includes(name));
+  if (joined.length === 0) return spec;
+  const networks = listNetworks(spec).map((one) =>
+    joined.includes(one) ? { ...one, isInternal: true as const } : one,
+  );
+  return amend(spec, { ...spec.settings, networks }, { kept: ["networks"] });
+}
+
+/** A file that only joins a network does not say that it should be opened. @throws ServiceError */
+function checkHeirs(next: NextState): void {
+  for (const proposal of next.proposals.values()) {
+    const present = next.view.listedService(proposal.name);
+    if (!isLive(present)) continue;
+    const confining = listNetworks(present.wanted).filter(({ isInternal, isExternal }) => isInternal && isExternal);
+    for (const { name } of confining) {
+      const isJoined = listNetworks(proposal).some((one) => one.name === name && one.isExternal && !one.isInternal);
+      if (!isJoined || isDefined(next, name)) continue;
+      throw refusal(
+        proposal,
+        "",
+        `the internal network ${name} would be opened, because the project that defined it has gone. Define the network in this file instead of joining it as external, with or without internal: true`,
+      );
+    }
+  }
+}
+
+/** Reports whether any service says what kind of network it is. */
+function isDefined(next: NextState, network: string): boolean {
+  const memberships = next
+    .list()
+    .filter(isLive)
+    .flatMap(({ wanted }) => listNetworks(wanted));
+  return memberships.some(({ name, isExternal, isInternal }) => name === network && (isInternal || !isExternal));
+}
