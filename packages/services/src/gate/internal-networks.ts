@@ -10,7 +10,9 @@ export function keepNetworksInternal(next: NextState, differences: readonly Diff
   const leaving = differences.filter(({ after }) => !isLive(after)).map(({ before }) => before);
   const declared = listInternal(leaving.filter(isLive));
   if (declared.length > 0) passOn(next, declared);
-  if (next.author === "deploy") checkHeirs(next);
+  if (next.author !== "deploy") return;
+  checkHeirs(next);
+  checkListeners(next);
 }
 
 function listInternal(records: readonly ServiceRecord[]): string[] {
@@ -52,6 +54,22 @@ function checkHeirs(next: NextState): void {
         `the internal network ${name} would be opened, because the project that defined it has gone. Define the network in this file instead of joining it as external, with or without internal: true`,
       );
     }
+  }
+}
+
+/** Docker publishes no port of a confined container, but a file does not show that an external network is internal. */
+function checkListeners(next: NextState): void {
+  for (const proposal of next.proposals.values()) {
+    const { runtime, settings } = proposal;
+    const port = settings.listeners[0]?.port;
+    if (runtime.compose === undefined || port === undefined || settings.networks === undefined) continue;
+    const internal = listInternal(next.list().filter(isLive));
+    if (!settings.networks.every(({ name }) => internal.includes(name))) continue;
+    throw refusal(
+      proposal,
+      "Listen=",
+      `would open port ${port}, which Docker keeps closed because all networks of the service are internal. Remove the port, or add a network that is not internal`,
+    );
   }
 }
 

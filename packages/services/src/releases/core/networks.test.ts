@@ -70,6 +70,17 @@ it("keeps a network internal for those who have joined it when its project is de
   expect(cluster.read("blog-web").wanted.settings.networks).toEqual([{ name: JAIL.name }]);
 });
 
+it("refuses a port of a Compose service that has only joined an internal network", () => {
+  const publish = (...networks: Membership[]) =>
+    propose(
+      { name: "blog-web", networks, listeners: [{ port: 8000, target: 80 }] },
+      { project: "blog", network: "bridge", isContainer: true, compose: { restart: "always" } },
+    );
+  const cluster = new TestCluster().run(container("shop-web", JAIL));
+  expect(() => cluster.deploy(publish(external(JAIL.name)))).toThrow("port 8000, which Docker keeps closed");
+  expect(cluster.deploy(publish(external(JAIL.name), { name: "blog_default" })).writes).not.toEqual([]);
+});
+
 it("gives a one-off command the networks of its service, but not its names or its namespace", () => {
   const source = container("shop-web", { ...JAIL, aliases: ["a"] });
   const options = [{ section: "Unit", name: "JoinsNamespaceOf", value: "shop-app@1.service" }];
