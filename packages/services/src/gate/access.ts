@@ -10,7 +10,6 @@ import {
   specsOf,
 } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
-import { routesOf } from "../core/names.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { namePort } from "../traffic/core/moves.ts";
@@ -23,6 +22,7 @@ import { keepNetworksInternal } from "./internal-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
+import { findHiddenTarget, listOpenPorts } from "./open-ports.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -57,7 +57,7 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
-    if (next.author === "command" && before !== undefined) checkTargets(before, next.get(name));
+    if (next.author === "command" && before !== undefined) checkTargets(next.view, before, next.get(name));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
 }
@@ -92,23 +92,14 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
     );
 }
 
-/**
- * A deploy may have pointed a listener away from a port that the container still has. Nobody knows whether that was
- * meant to hide the port or was a mistake, so the user has to decide.
- *
- * @throws ServiceError
- */
-function checkTargets(before: ServiceRecord, { name, wanted }: ServiceRecord): void {
-  const reachable = specsOf(before).flatMap(listListeners);
-  const declared = routesOf(before.wanted.runtime).map(({ exposed }) => exposed);
-  for (const { port, target } of listListeners(wanted)) {
-    const isRetargeted = reachable.some((one) => one.port === port);
-    const isHidden = declared.includes(target) && !reachable.some((one) => one.target === target);
-    if (isRetargeted && isHidden)
-      throw new ServiceError(
-        `this version of ${name} would lead port ${port} to port ${target} of its container, which is closed to visitors now. Only a deploy can open a port, so deploy the earlier files instead`,
-      );
-  }
+/** @throws ServiceError */
+function checkTargets(view: ServiceView, before: ServiceRecord, { name, wanted }: ServiceRecord): void {
+  const present = specsOf(before).flatMap((spec) => listOpenPorts(view, name, spec));
+  const hidden = findHiddenTarget(listOpenPorts(view, name, wanted), present, before.wanted.runtime);
+  if (hidden !== undefined)
+    throw new ServiceError(
+      `this version of ${name} would lead port ${hidden.port} to port ${hidden.target} of its container, which is closed to visitors now. Only a deploy can open a port, so deploy the earlier files instead`,
+    );
 }
 
 /** Returns the settings of a service without the ports that other services have in the next state. */

@@ -4,26 +4,45 @@ import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { readPublished } from "../core/older-versions.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { explainMisfit } from "./fit.ts";
+import {
+  combinePorts,
+  findHiddenTarget,
+  hasPort,
+  hasTarget,
+  listOpenPorts,
+  losesPort,
+  losesTarget,
+  type OpenPort,
+} from "./open-ports.ts";
 
 /** Returns why a service whose rollout has completed could not return to an earlier spec, or undefined if it could. */
 export function explainNoWayBack(view: ServiceView, service: ServiceRecord, earlier: Spec): string | undefined {
   const open = readPublished(view, service.name, service.wanted);
   const closed =
-    (open && earlier.published?.find((port) => !isAlreadyOpen(port, open))) ?? findOnlyWayIn(service, earlier);
+    (open && earlier.published?.find((port) => !isAlreadyOpen(port, open))) ?? findNeededPort(view, service, earlier);
   if (closed !== undefined) return `the earlier revision would open port ${closed.port} again`;
   const isMisfit = explainMisfit(view, service, earlier.revision) !== undefined;
   return isMisfit ? "the earlier revision may not understand the migrated data" : undefined;
 }
 
-/** Returns a port of an earlier spec that is closed now, if the service could not be reached without it. */
-function findOnlyWayIn(service: ServiceRecord, { settings }: Spec): { port: number } | undefined {
-  const { wanted, good = wanted, isRolledBack } = service;
+/** Returns a port of an earlier spec that the gate would keep closed, although visitors could not do without it. */
+function findNeededPort(view: ServiceView, service: ServiceRecord, earlier: Spec): OpenPort | undefined {
+  const { name, wanted, good = wanted, isRolledBack } = service;
   if (isRolledBack) return undefined;
-  const present = [good, wanted].flatMap((spec) => spec.settings.listeners);
-  const isOpen = ({ port, target }: (typeof present)[number]) =>
-    present.some((one) => one.port === port || one.target === target);
+  const present = [good, wanted].flatMap((spec) => listOpenPorts(view, name, spec));
+  const ports = listOpenPorts(view, name, earlier);
+  const hidden = findHiddenTarget(ports, present, wanted.runtime);
+  if (hidden !== undefined) return hidden;
+
+  const listening = combinePorts([...good.settings.listeners, ...wanted.settings.listeners]);
+  const listeners = combinePorts(earlier.settings.listeners);
+  const staying = listening.filter((one) => hasPort(listeners, one) || hasTarget(listeners, one));
+  const result = [
+    ...staying,
+    ...listeners.filter((one) => hasPort(staying, one)),
+    ...combinePorts([], earlier.published),
+  ];
   const isReachable = present.length + wanted.settings.hosts.length > 0;
-  return isReachable && settings.hosts.length === 0 && !settings.listeners.some(isOpen)
-    ? settings.listeners[0]
-    : undefined;
+  if (isReachable && result.length + earlier.settings.hosts.length === 0) return ports[0];
+  return ports.find((one) => losesPort(one, present, result) || losesTarget(one, present, result));
 }

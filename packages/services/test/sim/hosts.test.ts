@@ -152,6 +152,22 @@ it("refuses a rollback that would close the last port of a service", async () =>
   await expect(rollBack()).rejects.toThrow("shop-web would have no port left");
 });
 
+it("refuses a rollback to a version that had only a host name, if a port has replaced that", async () => {
+  const { deploy, rollBack } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("web", 2, { listeners: [{ port: 8000, target: 8080 }] }));
+  await expect(rollBack()).rejects.toThrow("only a deploy can open shop.test again");
+});
+
+it("keeps a port open when untried code with another target is reverted", async () => {
+  const { sim, user, finish, deploy } = await start();
+  const listen = (target: number) => ({ ports: [{ port: target, isHttp: true }], listeners: [{ port: 8000, target }] });
+  await deploy(define("web", 1, listen(80)));
+  await deploy(define("web", 2, { ...listen(8080), replicas: 0, behaviour: "fail" }));
+  await finish(user.call("scale", { replicas: 1 }, "shop-web"));
+  expect(sim.view.get("service", "shop-web")?.wanted.settings.listeners).toEqual([{ port: 8000, target: 80 }]);
+});
+
 it("restores no redirect to a name that is gone", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));

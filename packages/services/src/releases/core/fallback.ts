@@ -74,6 +74,14 @@ function adaptSpec(view: ServiceView, name: string, lastRun: Spec, present: Spec
   return addYielded(revived, listYielded(lastRun.settings, settings));
 }
 
+/** Returns the ports that are open now, as far as the old code has them. One whose target has changed gets the old one. */
+function keepOpen(present: Settings["listeners"], earlier: Settings["listeners"] = []): Settings["listeners"] {
+  return present.flatMap((listener) => {
+    const hasTarget = earlier.some(({ target }) => target === listener.target);
+    return hasTarget ? [listener] : earlier.filter(({ port }) => port === listener.port);
+  });
+}
+
 /**
  * The old code keeps its own hosts and restrictions, since the untried deploy has changed them only for the new code.
  * But it gets today's names and networks, and no host that was closed or belongs to another service by now.
@@ -88,8 +96,6 @@ function adaptSettings(view: ServiceView, name: string, then: Settings, now: Set
     taken.some((one) => isSamePlace(one, place)) || (!isRenamed && listEnclosing(now.hosts, place).length === 0);
   let own = then;
   for (const place of then.hosts.filter(isLost)) own = claimHost(place).drop(own);
-  const keepOpen = (present: Settings["listeners"], earlier: Settings["listeners"] = []) =>
-    present.filter(({ target }) => earlier.some((one) => one.target === target));
   return {
     ...own,
     certificate: now.certificate,

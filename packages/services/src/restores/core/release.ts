@@ -17,6 +17,7 @@ import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { keepPlace } from "../../releases/core/today.ts";
+import { explainLostWayIn } from "../../releases/core/way-in.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
@@ -106,7 +107,7 @@ function noteLostHosts(situation: Situation, restore: ProjectRestore, files: Rel
 }
 
 /**
- * Returns warnings about the restrictions and the hosts of the release.
+ * Returns warnings about the restrictions, the hosts and the ports of the release.
  *
  * @throws ServiceError if it could not be deployed now
  */
@@ -116,13 +117,18 @@ export function checkRelease(
   files: ReleaseFiles,
   isForced = false,
 ): string[] {
+  const { view } = situation;
   const { records, places, stranded } = rehearse(situation, restore, files);
   const loss = `no service would answer at ${places.join(", ")}`;
   if (stranded !== undefined && !isForced)
     throw new ServiceError(
       `${loss}, because the restore destroys the service that is there, and only a deploy can move it to ${stranded}. Add --force, and deploy the earlier files afterwards`,
     );
-  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss])];
+  const untouched = view.listedServices().filter(({ name }) => !restore.services.includes(name));
+  const lostPorts = files.saved.flatMap((one) => explainLostWayIn(view, one, [...untouched, ...records]) ?? []);
+  if (lostPorts.length > 0 && !isForced)
+    throw new ServiceError(`${lostPorts[0]}. Add --force, and deploy the earlier files afterwards`);
+  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss]), ...lostPorts];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */

@@ -73,7 +73,7 @@ class Judge {
       new JobCheck(model),
       migrations,
       new HostCheck(model),
-      new PortCheck(),
+      new PortCheck(model),
       new ReplicaCheck(cluster, model, migrations),
       new RollbackCheck(model),
       new StartOrderCheck(model),

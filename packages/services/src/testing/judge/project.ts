@@ -177,7 +177,10 @@ export class Project {
     }
     // A published port is part of the unit file, so it needs a new version.
     draft.version = this.#number;
-    if (draft.keys.publish === undefined) draft.keys.publish = [published];
-    else delete draft.keys.publish;
+    const wasPublished = draft.keys.publish !== undefined;
+    if (wasPublished) delete draft.keys.publish;
+    else draft.keys.publish = [published];
+    // The same port can also go through the proxy, as it does when a Compose service gets a second replica.
+    this.#assign(wasPublished && this.#rng.chance(0.5) ? draft : undefined, "listen", published);
   }
 }

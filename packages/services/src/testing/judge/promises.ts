@@ -7,6 +7,7 @@ const PROMISES = {
   "exact-access": "after a deploy, exactly the visitors that its file admits get through",
   "kept-is-named": "a rollback names the restrictions that it keeps",
   "host-answered": "a host or path stays with its service if the one that was to take it fails",
+  "port-stays": "a rollback or a revert closes no port that both versions have",
   "one-owner": "each host name, path and port has one owner",
   "rollback-target": "a rollback returns to the last successful state that differs",
   "rollback-hosts": "a rollback or a restore keeps today's host names",

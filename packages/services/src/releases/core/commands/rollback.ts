@@ -19,7 +19,6 @@ import { awaitsPruning } from "../../../core/catalog.ts";
 import { sortForStart } from "../../../core/dependencies.ts";
 import { routesOf } from "../../../core/names.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
-import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
 import { describeAmendments } from "../../../gate/amendments.ts";
 import { findClaim, listClaims } from "../../../gate/claims.ts";
@@ -37,6 +36,7 @@ import { type Command, ReleaseDrafts } from "../record.ts";
 import { RollbackTargets, type Target } from "../rollback-target.ts";
 import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
 import { adaptToToday } from "../today.ts";
+import { explainLostWayIn } from "../way-in.ts";
 
 export interface RollbackOptions extends Circumstances, Pick<Consent, "forgetData" | "isForced"> {
   /** See `Command.id`. */
@@ -122,13 +122,12 @@ function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isF
   );
 }
 
-/** Reports whether earlier code serves the present paths already, or all of its pages through a port. */
-function isPublicAnyway(view: ServiceView, { name, code, runtime, settings, container }: Proposal): boolean {
+/** Reports whether earlier code serves the present paths already, or all of its pages through a listener. */
+function isPublicAnyway(view: ServiceView, { name, code, runtime, settings }: Proposal): boolean {
   const record = view.listedService(name);
   if (record !== undefined && findCode(record, record.good?.revision) === code) return true;
   const http = routesOf(runtime).find(({ id }) => id === "h0")?.exposed;
-  const published = container?.words.map(({ raw }) => parsePortWord(raw)) ?? [];
-  return [...settings.listeners, ...published].some((port) => port !== undefined && port.target === http);
+  return settings.listeners.some(({ target }) => target === http);
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
@@ -165,15 +164,11 @@ function checkHandedBack(next: NextState, earlier: Proposal, successors: readonl
   }
 }
 
-/** Its earlier ports stay closed, and its present ones go. That must not leave a service without any. @throws ServiceError */
-function checkWayIn(next: NextState, { name, settings }: Proposal): void {
-  const isReachable = (record: ServiceRecord | undefined) =>
-    record !== undefined && record.wanted.settings.hosts.length + record.wanted.settings.listeners.length > 0;
-  const [closed] = settings.listeners;
-  if (closed !== undefined && isReachable(next.view.listedService(name)) && !isReachable(next.find(name)))
-    throw new ServiceError(
-      `${name} would have no port left, because only a deploy can open port ${closed.port} again. Deploy the earlier files instead`,
-    );
+/** @throws ServiceError */
+function checkWayIn(next: NextState, earlier: Proposal): void {
+  const loss = explainLostWayIn(next.view, earlier, next.list());
+  if (loss !== undefined)
+    throw new ServiceError(`${loss}. Deploy the earlier files instead, or add --force to go on without it`);
 }
 
 function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean {

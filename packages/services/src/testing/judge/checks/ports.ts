@@ -2,10 +2,10 @@
 
 import type { Table } from "@keelson/proxy/core";
 import { isJob, unqualify } from "../file.ts";
-import { type Check, findOnly, hasSucceeded, type Rest, type Typed } from "../model.ts";
+import { type Check, findOnly, hasSucceeded, type Model, type Rest, type Typed } from "../model.ts";
 import { isServing, listReplicas, type Observation, type Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
-import type { Service } from "../script.ts";
+import { hasFlag, type Service } from "../script.ts";
 import { visit } from "../visitors.ts";
 
 const listWantedPorts = ({ keys }: Service): string[] => [...(keys.listen ?? []), ...(keys.publish ?? [])].sort();
@@ -19,6 +19,12 @@ export function listOpenPorts(now: Observation, name: string): string[] {
 export class PortCheck implements Check {
   /** The ports that each service had when it last served at a rest, and those that deploys have asked for since. */
   readonly #allowed = new Map<string, Set<string>>();
+
+  readonly #model: Model;
+
+  constructor(model: Model) {
+    this.#model = model;
+  }
 
   onAccepted({ command }: Typed): void {
     for (const service of command.file) {
@@ -38,7 +44,9 @@ export class PortCheck implements Check {
   verify(rest: Rest): void {
     const { now } = rest;
     const only = findOnly(rest);
-    if (only === undefined || now.table === undefined || !hasSucceeded(only, now)) return;
+    if (only === undefined || now.table === undefined) return;
+    this.#verifyKept(only, now);
+    if (!hasSucceeded(only, now)) return;
     // A port stays where it is until the service that is to get it runs.
     const unmoved = only.command.file.filter(({ name }) => !isServing(now, name)).flatMap(listWantedPorts);
     for (const service of only.command.file) {
@@ -60,6 +68,20 @@ export class PortCheck implements Check {
       // A port that is open anyway may return to a service that refuses nobody.
       const movable = refusals.some(({ service }) => service === name) ? [] : listeners;
       this.#allowed.set(name, new Set([...listOpenPorts(now, name), ...movable.map(({ port }) => String(port))]));
+    }
+  }
+
+  #verifyKept({ command, before }: Typed, now: Observation): void {
+    if (!["deploy", "rollback"].includes(command.verb) || hasFlag(command, "force")) return;
+    for (const name of now.services.keys()) {
+      if (!isServing(before, name) || !isServing(now, name)) continue;
+      const version = listReplicas(now, name)[0]?.version;
+      const running = this.#model.listFiles(name).filter((file) => file.version === version);
+      const files = [...running, ...command.file.filter((file) => file.name === name)];
+      const isWanted = (port: string) => files.every((file) => listWantedPorts(file).includes(port));
+      const open = [...now.services.keys()].flatMap((one) => listOpenPorts(now, one));
+      for (const port of listOpenPorts(before, name).filter(isWanted))
+        demand(open.includes(port), "port-stays", `${name} has lost port ${port}`);
     }
   }
 

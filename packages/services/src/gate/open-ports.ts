@@ -1,0 +1,52 @@
+// A port is open either at the proxies, as a listener, or on the machine of a replica, as a published port. The gate
+// cannot turn one into the other. But visitors see no difference, so these functions treat both alike.
+import type { ServiceView } from "@keelson/service-records/core";
+import type { PublishedPort, Runtime, Settings, Spec } from "@keelson/service-records/schemas";
+import { routesOf } from "../core/names.ts";
+import { readPublished } from "../core/older-versions.ts";
+
+export interface OpenPort {
+  /** The port that visitors use, such as `8000` or `53/udp`. */
+  readonly port: string;
+  /** The port of the container, in the same form. Older versions have not recorded it for every published port. */
+  readonly target: string | undefined;
+}
+
+export function combinePorts(listeners: Settings["listeners"], published: readonly PublishedPort[] = []): OpenPort[] {
+  const ofProxies = listeners.map(({ port, target }) => ({ port: String(port), target: String(target) }));
+  const ofMachines = published.map(({ port, target }) => ({
+    port: port.replace(/.*:/, "").replace("/tcp", ""),
+    target: target?.replace("-tcp", "").replace("-", "/"),
+  }));
+  return [...ofProxies, ...ofMachines];
+}
+
+export const listOpenPorts = (view: ServiceView, name: string, spec: Spec): OpenPort[] =>
+  combinePorts(spec.settings.listeners, readPublished(view, name, spec));
+
+export const hasPort = (ports: readonly OpenPort[], { port }: OpenPort): boolean =>
+  ports.some((one) => one.port === port);
+
+export const hasTarget = (ports: readonly OpenPort[], { target }: OpenPort): boolean =>
+  target !== undefined && ports.some((one) => one.target === target);
+
+export const losesPort = (one: OpenPort, before: readonly OpenPort[], after: readonly OpenPort[]): boolean =>
+  hasPort(before, one) && !hasPort(after, one);
+
+export const losesTarget = (one: OpenPort, before: readonly OpenPort[], after: readonly OpenPort[]): boolean =>
+  hasTarget(before, one) && !hasTarget(after, one);
+
+/**
+ * A deploy may have pointed a port away from a port that the container still has. Nobody knows whether that was meant
+ * to hide it or was a mistake. Returns one of the `earlier` ports that would lead there again.
+ */
+export function findHiddenTarget(
+  earlier: readonly OpenPort[],
+  present: readonly OpenPort[],
+  runtime: Runtime,
+): OpenPort | undefined {
+  const declared = routesOf(runtime).map(({ exposed }) => String(exposed));
+  const known = present.filter(({ target }) => target !== undefined);
+  const isHidden = (one: OpenPort) => declared.some((port) => port === one.target) && !hasTarget(known, one);
+  return earlier.find((one) => hasPort(known, one) && isHidden(one));
+}
