@@ -1,7 +1,7 @@
 // The part of the rule on access that concerns maintenance pages. Only `fleetctl maintenance off` ends one.
 
 import { listEnclosing } from "@keelson/proxy/core";
-import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { type Exposure, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-settings.ts";
@@ -33,7 +33,10 @@ function checkClosedPaths(next: NextState): void {
   if (closed.length === 0) return;
   const orphans = next.listOrphans();
   const rules = listWantedRules(next.list().filter((record) => !orphans.includes(record)));
-  for (const { service, ...place } of listWantedRules(closed)) {
+  const present = listWantedRules(next.view.listedServices());
+  for (const place of [...listWantedRules(closed), ...rules]) {
+    const service = listEnclosing(present, place)[0]?.service;
+    if (service === undefined || !closed.some(({ name }) => name === service)) continue;
     const { service: heir, redirect } = listEnclosing(rules, place)[0] ?? {};
     if (heir === undefined || heir === service || redirect !== undefined) continue;
     if (next.get(heir).maintenance !== undefined) continue;
@@ -59,7 +62,15 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
   const source = closed.find(hasPlace) ?? closed.find(isGoing) ?? (isAllClosed ? closed[0] : undefined);
-  const isReturning = next.author === "command" && isNew;
-  const own = isReturning ? recallExposure(next.view, service.wanted.runtime.project, service.name) : undefined;
-  return source?.maintenance ?? own?.maintenance;
+  return source?.maintenance ?? (isNew ? recallPage(next, service, members) : undefined);
+}
+
+/** Returns the page that a service had before it was destroyed. A project that is deployed afresh starts without one. */
+function recallPage({ view, author }: NextState, { name, wanted }: ServiceRecord, members: readonly ServiceRecord[]) {
+  const { project } = wanted.runtime;
+  if (author === "command") return recallExposure(view, project, name)?.maintenance;
+  if (members.length === 0) return undefined;
+  const hasPlace = ({ hosts }: Exposure) =>
+    hosts.some((one) => wanted.settings.hosts.some((place) => isSamePlace(one, place)));
+  return view.get("exposure", project)?.services.findLast(hasPlace)?.maintenance;
 }

@@ -216,6 +216,26 @@ it("keeps the maintenance page of a volume when such a rename is rolled back", a
   expect(visit("shop.test")).toBe("the maintenance page");
 });
 
+it.for([
+  ["a service that was destroyed", [define("db", 1)], "the maintenance page"],
+  ["no project that was destroyed", [], "shop-app for all"],
+] as const)("gives a deploy the maintenance page of %s", async ([, others, answer]) => {
+  const { user, finish, deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }), ...others);
+  await setPage("shop-web", PAGE);
+  await finish(user.call("destroyService", {}, "shop-web"));
+  await deploy(define("app", 2, { hosts: [SHOP] }), ...others);
+  expect(visit("shop.test")).toBe(answer);
+});
+
+it("gives an open service no path below a maintenance page", async () => {
+  const { deploy, setPage } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [WWW] }));
+  await setPage("shop-web", PAGE);
+  const file = [define("web", 1, { hosts: [SHOP] }), define("admin", 2, { hosts: [WWW, ADMIN] })];
+  await expect(deploy(...file)).rejects.toThrow("shop.test/admin would lead to shop-admin");
+});
+
 it("gives no maintenance page to a service that has open hosts", async () => {
   const { deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }), define("old", 1, { hosts: [WWW] }));

@@ -132,6 +132,8 @@ function describe(
     if (after.phase === "destroying" && before?.phase !== "destroying") displaced.push(name);
     if (after.wanted.amendments !== before?.wanted.amendments) warnings.push(...describeAmendments(after));
     if (next.proposals.has(name)) warnings.push(...describeHeldHosts(after, next.list()));
+    if (after.maintenance !== undefined && before?.maintenance === undefined)
+      warnings.push(`${name} shows the maintenance page. To end that, run fleetctl maintenance off ${name}`);
   }
   const names = changes.map(({ proposal }) => proposal.name);
   return { changes: addRecords(next, changes), displaced, access: listAccess(listFinalRules(next), names), warnings };
