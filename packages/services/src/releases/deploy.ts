@@ -56,6 +56,7 @@ export async function deploy(
   // The ids of files need the cluster key, which neither bad input nor a dry run may create.
   const hasKey = view.single("keyring") !== undefined;
   const checked = await commit(parts, () => plan(services, { isDryRun: true }, hasKey ? [] : undefined));
+  const batches = transactionsOf(services, checked.deployments.length);
   const ofIdle = warnAboutIdle(view, services);
   if (given.isDryRun) {
     const result = joinResults([await describeResult(parts, checked, { isAtomic, showsEffects: true }), ofIdle]);
@@ -65,7 +66,6 @@ export async function deploy(
   // A dry run builds its images without pushing them.
   requirePushedImages(view, services);
   await initializeNetwork(parts, range);
-  const batches = transactionsOf(services);
   const done: ChangesEntity[] = [];
   for (const [i, batch] of batches.entries()) {
     const changed = joinResults(done).changes.filter(({ kind }) => kind !== "unchanged");

@@ -2,7 +2,7 @@
 import { formatMachine } from "@keelson/fleet/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { listStoredReleases } from "../../src/core/catalog.ts";
-import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
+import { defineService, type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
 
 const listOthers = (count: number, version = 1): FileService[] =>
@@ -82,4 +82,21 @@ it("stores complete releases while the cluster has a machine of 0.6.0", async ()
   await deploy(listOthers(33));
   expect(listKeys("release")).toEqual(["shop.1"]);
   expect(listKeys("delta")).toEqual([]);
+});
+
+function defineProjects(count: number) {
+  return Array.from({ length: count }, (_, i) => `p${i}`).flatMap((project) =>
+    listOthers(2).map((service) => {
+      const definition = defineService(service);
+      return { ...definition, name: `${project}-${service.name}`, runtime: { ...definition.runtime, project } };
+    }),
+  );
+}
+
+it("deploys 50 projects with one command, and refuses too many before it changes any", async () => {
+  const { sim, user } = await start();
+  await expect(user.call("deploy", { services: defineProjects(61) })).rejects.toThrow("can change 60 projects");
+  expect(sim.view.get("service", "p0-s0")).toBeUndefined();
+  await user.call("deploy", { services: defineProjects(50) });
+  expect(Object.keys(listStoredReleases(sim.view, "p49")[0]?.services ?? {})).toEqual(["p49-s0", "p49-s1"]);
 });
