@@ -30,6 +30,20 @@ describe("a recovery", () => {
     expect(now() - (copy.view.get("restore", "shop")?.atMs ?? 0)).toBeLessThan(2 * MINUTE_MS);
   });
 
+  it("reads a log where it has continued, although the saved state knows it at an earlier location", async () => {
+    const { shop, sim } = await start();
+    const { id, backups } = sim.volume("shop_log");
+    const moved = backups.map((backup) => ({ ...backup, location: "earlier" }));
+    sim.offSiteState = sim.offSiteState?.map((entry) =>
+      entry.key.endsWith(`/volume/${id}`)
+        ? { ...entry, value: JSON.stringify({ ...JSON.parse(entry.value), backups: moved }) }
+        : entry,
+    );
+    const { sim: copy } = await recover(shop);
+    const restored = copy.disks.history.flatMap(({ task }) => (task.type === "restore" ? task.volumes : []));
+    expect(restored.find((one) => one.id === id)).toMatchObject({ source: { location: "s3" } });
+  });
+
   it("does not bring back the data that a restore has just given up", async () => {
     const { shop, sim, pass } = await start({});
     const [first] = sim.volume("shop_db").backups;

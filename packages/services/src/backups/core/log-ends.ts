@@ -38,6 +38,12 @@ function extend(view: ServiceView, { replaced }: VolumeRecord, last: Backup, end
   return { ...last, log, atMs: end.atMs, stamp: hasTimeline ? { lineage: end.series } : last.stamp };
 }
 
+/** The state may know a series only from an earlier location, where it has stopped growing. */
+function relocate(last: Backup, end: LogEnd | undefined, location: string): Backup {
+  const hasMoved = end !== undefined && end.atMs >= last.atMs && last.location !== location;
+  return hasMoved ? { ...last, location, snapshot: end.snapshot } : last;
+}
+
 /** Reports whether the lost cluster will have deleted a backup, because a later one has all of its times. */
 function isReplaced(view: ServiceView, log: VolumeRecord, backup: Backup, last: Backup): boolean {
   if (backup === last || backup.log?.series !== last.log?.series) return false;
@@ -55,7 +61,7 @@ export function openLog(view: ServiceView, log: VolumeRecord, ends: readonly Log
   const opened = kept.map((backup) => {
     const end = ends.find(({ series }) => findLastOf(series) === backup);
     return backup.log !== undefined && (backup === newest || end !== undefined)
-      ? extend(view, log, backup, end)
+      ? extend(view, log, relocate(backup, end, location), end)
       : backup;
   });
   const unknown = ends.filter(({ series }) => findLastOf(series) === undefined);
