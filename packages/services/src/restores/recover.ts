@@ -12,7 +12,7 @@ import { listServers } from "../backups/core/machines.ts";
 import { listSavedProjects } from "../backups/core/points.ts";
 import { MINUTE_MS } from "../backups/core/policy.ts";
 import { listPinnedWithoutData, markLost, requireBackupUntil } from "../backups/core/recovery.ts";
-import { suspend } from "../backups/core/settings.ts";
+import { adoptLocation, suspend } from "../backups/core/settings.ts";
 import { listClients } from "../backups/core/start-order.ts";
 import { decide, sealLocation } from "../backups/keys.ts";
 import { readSituation } from "../backups/situation.ts";
@@ -134,7 +134,7 @@ export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<vo
     const hasOldName = old.state.machineNames?.includes(view.nameOf(machineId)) === true;
     const waitUntilMs = nowMs + (waitMs ?? (hasOldName ? WAIT_MS : 0));
     const recovery = { clusterId, waitUntilMs, atMs, exactMs, waiting: listClients(view) };
-    const locations = [...old.locations.filter((one) => one.id !== source.id), source];
+    const locations = adoptLocation(old.locations, source);
     change.putSingle("backup", suspend({ ...old, locations, recovery, serverId: undefined, isCopy: true }));
   });
 }

@@ -1,4 +1,4 @@
-import type { BackupSettings, SettingsChange } from "@keelson/service-records/schemas";
+import type { BackupSettings, SettingsChange, StoredLocation } from "@keelson/service-records/schemas";
 import { readRetention } from "./retention.ts";
 import type { Situation } from "./transaction.ts";
 
@@ -44,3 +44,14 @@ export const suspend = (old: BackupSettings): BackupSettings => ({
   isSuspended: true,
   locations: old.locations.map((location) => ({ ...location, isReadOnly: true })),
 });
+
+/**
+ * Returns the locations of a lost cluster with the one from which its state was read. If the operator has corrected the
+ * URL or the credentials, that also holds for the earlier records of the same place.
+ */
+export function adoptLocation(locations: readonly StoredLocation[], source: StoredLocation): StoredLocation[] {
+  const knownUrl = locations.find(({ id }) => id === source.id)?.url;
+  const correct = (one: StoredLocation) =>
+    one.url === knownUrl ? { ...one, url: source.url, sealed: source.sealed } : one;
+  return [...locations.filter(({ id }) => id !== source.id).map(correct), source];
+}
