@@ -1,5 +1,6 @@
 // What a new cluster gets back from the off-site location. The judge checks the same at random.
 
+import type { VolumeRecord } from "@keelson/service-records/schemas";
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
@@ -11,6 +12,15 @@ import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
 import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
+/** Changes what the cluster's state off-site says about a volume. */
+function editSavedVolume(sim: SimVolumes, id: string, changes: Partial<VolumeRecord>): void {
+  sim.offSiteState = sim.offSiteState?.map((entry) =>
+    entry.key.endsWith(`/volume/${id}`)
+      ? { ...entry, value: JSON.stringify({ ...JSON.parse(entry.value), ...changes }) }
+      : entry,
+  );
+}
+
 describe("a recovery", () => {
   it("finds a log of which the saved state knows only the base", async () => {
     const { shop, sim, pass, now } = await start();
@@ -19,11 +29,7 @@ describe("a recovery", () => {
     const { id, backups } = sim.volume("shop_log");
     const series = backups.at(-1)?.log?.series;
     const earlier = backups.filter(({ log }) => log?.series !== series);
-    sim.offSiteState = sim.offSiteState?.map((entry) =>
-      entry.key.endsWith(`/volume/${id}`)
-        ? { ...entry, value: JSON.stringify({ ...JSON.parse(entry.value), backups: earlier }) }
-        : entry,
-    );
+    editSavedVolume(sim, id, { backups: earlier });
     const { sim: copy } = await recover(shop);
     const restored = copy.disks.history.flatMap(({ task }) => (task.type === "restore" ? task.volumes : []));
     expect(restored.find((one) => one.id === id)?.replay).toEqual({ series });
@@ -34,11 +40,7 @@ describe("a recovery", () => {
     const { shop, sim } = await start();
     const { id, backups } = sim.volume("shop_log");
     const moved = backups.map((backup) => ({ ...backup, location: "earlier" }));
-    sim.offSiteState = sim.offSiteState?.map((entry) =>
-      entry.key.endsWith(`/volume/${id}`)
-        ? { ...entry, value: JSON.stringify({ ...JSON.parse(entry.value), backups: moved }) }
-        : entry,
-    );
+    editSavedVolume(sim, id, { backups: moved });
     const { sim: copy } = await recover(shop);
     const restored = copy.disks.history.flatMap(({ task }) => (task.type === "restore" ? task.volumes : []));
     expect(restored.find((one) => one.id === id)).toMatchObject({ source: { location: "s3" } });
@@ -142,6 +144,20 @@ describe("a recovery", () => {
     expect(sim.volume("shop_db17").backups).not.toEqual([]);
     const { plan } = await operator.call("planRestore", { volume: "shop" });
     expect(plan.join("\n")).toContain("the volume shop_db returns");
+  });
+
+  it("does not wait for an unused volume whose backups a restore has given up", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+    await operator.call("runBackup", { volumes: ["shop_db17", "shop_uploads"] });
+    await shop.settle();
+    await pass(3);
+    const { id } = sim.volume("shop_db");
+    const replaced = { operation: "restore", atMs: now(), lastBackupMs: 0 };
+    editSavedVolume(sim, id, { replaced });
+    const { started } = await recover(shop);
+    expect(started).toContain("shop-db@1.service");
   });
 
   it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {

@@ -10,7 +10,7 @@ import { addRecoveryChoices } from "./holds.ts";
 import { planInPlace } from "./in-place.ts";
 import { findRestoredSet, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
-import { isConsistent } from "./moments.ts";
+import { findLastBackup } from "./moments.ts";
 import { findCopy } from "./old-copies.ts";
 import { listPredecessors } from "./predecessors.ts";
 import { planPrune } from "./pruning.ts";
@@ -85,8 +85,9 @@ const PLANNERS = {
     const operation = addRecoveryChoices(view, subject.operation);
     const { machineId: targetId = first.machineId, forgetData = [], choices = [], backup } = operation.request;
     const needsData = (volume: VolumeRecord) => isCreated(view, volume) && listUsers(view, volume).length > 0;
-    const hasBackup = ({ backups }: VolumeRecord) =>
-      backups.some(isConsistent) || backups.some(({ id }) => id === backup);
+    // A restore may have given up all backups of a volume.
+    const queries = [{ atMs: Infinity }, { atMs: operation.request.atMs ?? Infinity, id: backup }];
+    const hasBackup = (volume: VolumeRecord) => queries.some((query) => findLastBackup(volume, query) !== undefined);
     const wanted = volumes.filter(
       (volume) =>
         volumes.length === 1 ||
