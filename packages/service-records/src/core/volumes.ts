@@ -165,6 +165,8 @@ export const VolumeRecord = z.object({
   isLost: flag,
   /** Set if a recovery has returned to a time before its first backup, until it is restored. */
   isLeftOut: flag,
+  /** Set if a recovery from one server's disk has none of its backups, because other servers stored them. */
+  isBackedUpElsewhere: flag,
   isRemoved: flag,
 });
 export type VolumeRecord = z.infer<typeof VolumeRecord>;

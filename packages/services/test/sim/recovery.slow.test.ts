@@ -2,8 +2,10 @@
 
 import type { VolumeRecord } from "@keelson/service-records/schemas";
 import { assert, describe, expect, it, onTestFinished } from "vitest";
+import { orderImport } from "../../src/backups/core/orders.ts";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
+import { markLost } from "../../src/backups/core/recovery.ts";
 import { formatInstant } from "../../src/backups/core/sources.ts";
 import { listMembers } from "../../src/core/history.ts";
 import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
@@ -157,6 +159,23 @@ describe("a recovery", () => {
     const replaced = { operation: "restore", atMs: now(), lastBackupMs: 0 };
     editSavedVolume(sim, id, { replaced });
     const { started } = await recover(shop);
+    expect(started).toContain("shop-db@1.service");
+  });
+
+  it("waits for the import of a successor whose backups were on another server's disk", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+    await operator.call("runBackup", { volumes: ["shop_db17"] });
+    await shop.settle();
+    await pass(3);
+    const successor = sim.volume("shop_db17");
+    const local = successor.backups.map((backup) => ({ ...backup, location: undefined }));
+    const rescued = { serverId: "another", location: "disk" };
+    editSavedVolume(sim, successor.id, markLost({ ...successor, backups: local }, rescued));
+    const { sim: copy, started } = await recover(shop);
+    expect(started).not.toContain("shop-db@1.service");
+    expect(await copy.command((now) => orderImport(now, "shop_db17", undefined))).toContain("ready on n1");
     expect(started).toContain("shop-db@1.service");
   });
 

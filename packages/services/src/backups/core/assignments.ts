@@ -35,7 +35,8 @@ export function isOptional(view: ServiceView, operation: OperationRecord, volume
 }
 
 /** Reports whether an operation brings data for one of its volumes. The others start empty if the operation changes their machine. */
-export function isFilled({ plan }: OperationRecord, volume: VolumeRecord): boolean {
+export function isFilled({ kind, request, plan }: OperationRecord, volume: VolumeRecord): boolean {
+  if (kind === "import") return request.forgetData?.includes(volume.id) !== true;
   if (plan?.copies !== undefined)
     return volume.oldCopies.some(
       ({ operation, machineId }) => operation === plan.copies?.[0] && machineId === plan.targetId,
@@ -180,7 +181,7 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
     );
     return [[targetId, { type: "restore", volumes, empty: empty && refs.filter(({ id }) => empty.includes(id)) }]];
   },
-  import: ({ targetId, refs }) => [[targetId, { type: "import", volumes: refs }]],
+  import: (scene) => [[scene.targetId, { type: "import", volumes: listFilled(scene) }]],
   "check-copy": (scene) => [
     [
       scene.targetId,

@@ -73,7 +73,8 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       oldCopies: leavesCopy ? [...oldCopies, copy] : oldCopies,
       failures: { ...volume.failures, recovery: undefined, drain: undefined, tidy: undefined },
       isLost: undefined,
-      isLeftOut: isFilled(operation, volume) ? undefined : volume.isLeftOut,
+      isBackedUpElsewhere: undefined,
+      isLeftOut: isFilled(operation, volume) ? undefined : isImport || volume.isLeftOut,
       isRemoved: undefined,
     };
   });

@@ -7,7 +7,7 @@ import type { MachineId } from "@keelson/types";
 import { NAMED } from "../../data/core/volumes.ts";
 import { listOpenRestores } from "./holds.ts";
 import { addLogs, findRestoredSet, isLogGivenUp, isLogVolume } from "./log-volumes.ts";
-import { chooseTarget, isOnline } from "./machines.ts";
+import { chooseTarget, findHeir, isGone, isOnline } from "./machines.ts";
 import {
   findVolumes,
   findVolumesOrProject,
@@ -27,7 +27,7 @@ import { chooseBackup } from "./sources.ts";
 import { listSurvivors } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
-import { findGroup, formatName } from "./usage.ts";
+import { findGroup, formatName, listUsers } from "./usage.ts";
 
 const OPEN_MAX = 500;
 
@@ -218,12 +218,29 @@ export function orderImport(situation: Situation, name: string, machineId: Machi
   const exists = [...matchVolumes(situation, name), ...matchUsers(situation, name)].some(({ isRemoved }) => !isRemoved);
   if (exists) {
     const found = findVolumes(situation, name);
+    const lost = found.filter((one) => one.isLost === true || isGone(situation, one.machineId));
+    if (lost.length === found.length) return [orderImportOfLost(situation, requireUnambiguous(name, lost), machineId)];
     const there = found.filter((one) => one.machineId === (machineId ?? one.machineId));
     if (there.length === 0)
       throw new ServiceError(`${name} is on ${found[0]?.machineName}: leave out --machine, or move it first`);
     return [{ kind: "import", volumes: [requireUnambiguous(name, there)] }];
   }
   return [{ kind: "import", volumes: [createNamedVolume(situation, name, machineId)] }];
+}
+
+/** The import takes the place of a restore, and brings the volume's service to its machine. @throws ServiceError */
+function orderImportOfLost({ view }: Situation, volume: VolumeRecord, wanted: MachineId | undefined): UserOrder {
+  const targetId = wanted ?? findHeir(view, volume);
+  if (targetId === volume.machineId) return { kind: "import", volumes: [volume] };
+  const group = findGroup(view, volume.machineId, [volume.path]);
+  // Volumes that the service has given up change machines too, but without their data.
+  const others = group.volumes.filter(({ id }) => id !== volume.id);
+  if (others.some((one) => listUsers(view, one).length > 0))
+    throw new ServiceError(
+      `${volume.machineName} is lost, and ${formatName(volume)} can only leave it together with the other volumes of its service. Start that service empty on another machine with fleetctl move --forget-data, and then import each volume`,
+    );
+  const request = { machineId: chooseTarget(view, group, targetId), forgetData: others.map(({ id }) => id) };
+  return { kind: "import", volumes: group.volumes, request };
 }
 
 /** An import of nothing: the present data becomes an old copy, and the volume starts afresh. @throws ServiceError */

@@ -102,7 +102,8 @@ const PLANNERS = {
   import(subject) {
     // The service would replay the log onto the imported data.
     requireReplayed(subject.view, subject.first);
-    const { id, machineId } = subject.first;
+    const { id } = subject.first;
+    const { machineId = subject.first.machineId } = subject.operation.request;
     if (subject.operation.request.isEmpty !== true) return planSwitch(subject, machineId, ["check-target", "import"]);
     return { ...planSwitch(subject, machineId, ["check-target", "restore"]), empty: [id] };
   },

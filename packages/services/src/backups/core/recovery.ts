@@ -30,6 +30,7 @@ export function markLost(volume: VolumeRecord, rescued?: { serverId: MachineId; 
     const location = rescued !== undefined && serverId === rescued.serverId ? rescued.location : backup.location;
     return location === undefined ? [] : { ...backup, location };
   });
+  const isElsewhere = rescued !== undefined && volume.backups.length > 0 && backups.length === 0;
   return {
     ...volume,
     backups,
@@ -37,6 +38,7 @@ export function markLost(volume: VolumeRecord, rescued?: { serverId: MachineId; 
     oldCopies: [],
     failures: {},
     isLost: !volume.isRemoved || undefined,
+    isBackedUpElsewhere: volume.isBackedUpElsewhere ?? (isElsewhere || undefined),
   };
 }
 

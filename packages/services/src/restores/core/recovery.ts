@@ -122,6 +122,9 @@ function planReturn(
   const { view, nowMs, createId } = situation;
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
   if (isLeftBehind(view, point, atMs)) return undefined;
+  // Such a successor is not new, so the volume that it has replaced may be long outdated.
+  const hasOldSuccessor = listUnsavedSuccessors(view, point.release).some((one) => one.isBackedUpElsewhere);
+  if (hasOldSuccessor && atMs === Infinity) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
   if (isWhole && lacksVolume(view, point))
     throw new ServiceError(
