@@ -154,8 +154,10 @@ export const VolumeRecord = z.object({
       drain: Failure,
     })
     .partial(),
-  /** These three remember what unit files have said, since a job or a stopped service has no unit. */
+  /** These remember what unit files have said, since a job or a stopped service has no unit. */
   formerUsers: texts.optional(),
+  /** The users that have mounted it read-only. */
+  readers: texts.optional(),
   isStateDirectory: flag,
   /** Set from an import until a service uses the volume. It is backed up meanwhile. */
   awaitsService: flag,
@@ -163,7 +165,7 @@ export const VolumeRecord = z.object({
   isOnlyRead: flag,
   /** Whether it belonged to the cluster from whose backup this one was started, and has not been restored yet. */
   isLost: flag,
-  /** Set if a recovery has returned to a time before its first backup, until it is restored. */
+  /** Set if a recovery to an earlier time, or the import of another volume, has left it without data, until it is restored. */
   isLeftOut: flag,
   /** Set if a recovery from one server's disk has none of its backups, because other servers stored them. */
   isBackedUpElsewhere: flag,

@@ -296,3 +296,23 @@ it("goes on shipping the log after a one-off command has used its volume", async
   await pass(10);
   expect(now() - (findRecoverableMs(sim.view, sim.volume("shop_db")) ?? 0)).toBeLessThan(2 * MINUTE_MS);
 });
+
+describe("a database with a log that also mounts the uploads", () => {
+  async function planRestoreWith(volume: string): Promise<string> {
+    const { sim, operator, pass } = await start({ ...LOGGED, mounts: { ...LOGGED.mounts, "/import": volume } });
+    await sim.skip(HOUR_MS);
+    await pass(3);
+    const { plan } = await operator.call("planRestore", { volume: "shop_db" });
+    return plan.join("\n");
+  }
+
+  it("is restored without them if it only reads them", async () => {
+    const plan = await planRestoreWith("shop_uploads,readOnly=true");
+    expect(plan).toMatch(/shop_db returns .* and its log/);
+    expect(plan).not.toContain("shop_uploads");
+  });
+
+  it("does not promise that its log brings them back", async () => {
+    expect(await planRestoreWith("shop_uploads")).toContain("WARNING: the log has only the database's own changes");
+  });
+});

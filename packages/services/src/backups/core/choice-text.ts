@@ -26,7 +26,7 @@ export function findMomentMs(view: ServiceView, choices: readonly Choice[], choi
 
 /** Returns a line for each volume. A log volume has no data of its own, and is mentioned with the others. */
 export function describeChoices({ view, nowMs }: Situation, choices: readonly Choice[]): string[] {
-  return choices.flatMap((choice) => {
+  const lines = choices.flatMap((choice) => {
     const backup = findChosenBackup(view, choice);
     if (backup === undefined || choice.replay !== undefined) return [];
     const name = `the volume ${readVolumes(view, [choice.volume]).map(formatName).join()}`;
@@ -39,6 +39,21 @@ export function describeChoices({ view, nowMs }: Situation, choices: readonly Ch
     const how = replay === undefined ? `the backup ${backup.id}` : `the backup ${backup.id} and its log`;
     return `${name} returns to ${formatInstant(atMs)} (${how}), and loses ${loss}`;
   });
+  return [...lines, ...choices.flatMap((choice) => warnOfPartialLog(view, choices, choice))];
+}
+
+/** Keelson cannot see which volumes a log covers. One with a database's dumps only returns to its base backup. */
+function warnOfPartialLog(view: ServiceView, choices: readonly Choice[], log: Choice): string[] {
+  const bases = choices.filter((choice) => findReplay(view, choices, choice) === log);
+  if (bases.length < 2) return [];
+  const names = readVolumes(
+    view,
+    bases.map(({ volume }) => volume),
+  ).map(formatName);
+  const baseMs = Math.min(...bases.map((base) => findChosenBackup(view, base)?.atMs ?? 0));
+  return [
+    `WARNING: the log has only the database's own changes. Any other files in ${names.join(" and ")} return to ${formatInstant(baseMs)}`,
+  ];
 }
 
 /** Returns the name of the saved release that ran at the time to which a volume returns. */

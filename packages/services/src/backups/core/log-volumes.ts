@@ -5,7 +5,7 @@ import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import { findService, listMounts, listUsers, listVolumesOn, readVolumes } from "./usage.ts";
 
-/** A log volume, and the other volumes of its service that are backed up. */
+/** A log volume, and the other volumes that its service writes and that are backed up. */
 export interface LoggedSet {
   readonly log: VolumeRecord;
   readonly data: readonly VolumeRecord[];
@@ -33,7 +33,7 @@ export function findLoggedSet(view: ServiceView, volume: VolumeRecord): LoggedSe
     if (readBackupLog(view, unit) === undefined) continue;
     const own = listVolumesOn(view, volume.machineId).filter((one) => listUsers(view, one).includes(unit));
     const log = findLog(view, unit, own);
-    const data = own.filter((one) => one !== log && one.scheduledMs !== undefined);
+    const data = own.filter((one) => one !== log && one.scheduledMs !== undefined && !one.readers?.includes(unit));
     if (log !== undefined && [log, ...data].some(({ id }) => id === volume.id)) return { log, data };
   }
   return undefined;

@@ -111,6 +111,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   const formerUsers = pinned
     .filter((unit) => (view.fleet.unit(unit) ? !users.includes(unit) : volume.formerUsers?.includes(unit)))
     .sort();
+  const readers = users.filter((unit) => mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit));
   // No pin names a removed volume, but a restore must know where its service is.
   const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);
@@ -121,6 +122,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     formerUsers: formerUsers.length > 0 ? formerUsers : lastUsers,
     isStateDirectory:
       volume.isStateDirectory ?? (users.some((unit) => hasStateDirectory(view, unit, path)) || undefined),
+    readers: readers.length > 0 ? readers : undefined,
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
@@ -138,15 +140,20 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   };
 }
 
+/** Returns undefined if the unit has no file at present. */
+function mountsReadOnly({ fleet }: ServiceView, unit: string, volume: VolumeRecord): boolean | undefined {
+  const options = fleet.unit(unit)?.options;
+  if (options === undefined) return undefined;
+  const mounts = listVolumes(options, unit).filter(({ path }) => overlap(path, volume.path));
+  return mounts.every(({ isWritable }) => !isWritable);
+}
+
 function isOnlyRead(view: ServiceView, volume: VolumeRecord, users: readonly string[]): boolean {
   if (isManaged(volume.path)) return false;
-  const reads = (unit: string) => {
-    const options = view.fleet.unit(unit)?.options;
-    // A job may have become a writer without ever being seen.
-    if (options === undefined)
-      return volume.isOnlyRead === true && findService(view, unit)?.wanted.runtime.isJob !== true;
-    return listVolumes(options, unit).every(({ path, isWritable }) => !isWritable || !overlap(path, volume.path));
-  };
+  // A job may have become a writer without ever being seen.
+  const hasRead = (unit: string) =>
+    volume.isOnlyRead === true && findService(view, unit)?.wanted.runtime.isJob !== true;
+  const reads = (unit: string) => mountsReadOnly(view, unit, volume) ?? hasRead(unit);
   return users.length === 0 ? volume.isOnlyRead === true : users.every(reads);
 }
 
