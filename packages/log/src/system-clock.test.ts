@@ -36,3 +36,17 @@ it("continues after a delay of 0 in a process that waits for nothing else", () =
   const { status } = spawnSync(process.execPath, ["--input-type=module", "--eval", program]);
   expect(status).toBe(0);
 });
+
+it("keeps no memory for timers that were cancelled", () => {
+  const module = new URL("system-clock.ts", import.meta.url).href;
+  const program = `import { SystemClock } from ${JSON.stringify(module)};
+    const clock = new SystemClock();
+    gc();
+    const before = process.memoryUsage().heapUsed;
+    for (let i = 0; i < 100_000; i++) clock.after(3_600_000 + i, () => {})[Symbol.dispose]();
+    gc();
+    console.log(process.memoryUsage().heapUsed - before);`;
+  const { status, stdout } = spawnSync(process.execPath, ["--expose-gc", "--input-type=module", "--eval", program]);
+  expect(status).toBe(0);
+  expect(Number(stdout)).toBeLessThan(1_000_000);
+});

@@ -15,7 +15,8 @@ export class SystemClock implements Clock {
     if (delayMs <= 0) return afterInput(fn);
     const timer = setTimeout(fn, delayMs);
     timer.unref();
-    return { [Symbol.dispose]: () => clearTimeout(timer) };
+    // Node has a list of timers for each delay. If the last one is cancelled without `ref`, the list stays until it is due.
+    return { [Symbol.dispose]: () => clearTimeout(timer.ref()) };
   }
 
   every(periodMs: number, fn: () => void): Disposable {
