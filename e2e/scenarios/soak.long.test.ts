@@ -110,7 +110,11 @@ it("nothing keeps growing during 20,000 job runs, 1,000 deploys and 500 projects
     table.add("projects", round * PROJECTS);
     const { kvs } = await etcd.getAll({ prefix: "/" });
     // The number of keys for the last 1,000 events depends on the speed of the host.
-    table.add("etcd: keys, without events", kvs.filter(({ keyText }) => !keyText.includes("/events/")).length, 60);
+    const lasting = kvs.filter(({ keyText }) => !keyText.includes("/events/"));
+    // The name of a destroyed service stays with its project for 90 days, which this test cannot wait for.
+    const names = lasting.filter(({ keyText }) => keyText.includes("/owner/")).length;
+    table.add("etcd: names, except previews", names - 2 * round * PROJECTS, 0);
+    table.add("etcd: other keys, without events", lasting.length - names, 60);
     table.add("etcd: current values, MiB", kvs.reduce((sum, { text }) => sum + text.length, 0) / MIB, 0.1);
     // Between two compactions the history grows by 32 MiB.
     table.add("etcd: database, MiB", (await etcd.cluster.status(machine.etcdUrl)).dbSize / MIB, 40);
