@@ -10,7 +10,7 @@ import { isSamePlace } from "../traffic/core/host-settings.ts";
 import { keepPathsBelowOpen } from "./closed-paths.ts";
 import { hasFallenToOther, keepLastRunRestricted, keepOthersRestricted, narrowCopies } from "./inherited-lists.ts";
 import type { Difference, NextState } from "./next-state.ts";
-import { keepAdmitted } from "./old-code.ts";
+import { keepAdmitted, renewWays } from "./old-code.ts";
 import {
   findOwner,
   type Ingress,
@@ -34,6 +34,7 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   if (isDeploy) keepOthersRestricted(next, before);
   closeAllOpenings(next, before, hosts, (opening) => !isDeploy || hasFallenToOther(next, opening));
   keepPathsBelowOpen(next, before.inForce);
+  renewWays(next);
   if (!isDeploy) keepAdmitted(next, before.inForce);
   keepLastRunRestricted(next, before.inForce);
 }

@@ -26,6 +26,15 @@ export function protectOldCode(next: NextState): void {
   }
 }
 
+/** The ways of a rollback come from the earlier release. They must get the lists that the gate has kept since. */
+export function renewWays(next: NextState): void {
+  for (const difference of next.listDifferences()) {
+    const { name, before, after } = difference;
+    if (before !== undefined && after?.isRolledBack === true && isBeginning(next, difference))
+      next.update(name, { ways: chooseWays(before, after) });
+  }
+}
+
 /**
  * Reports whether a change begins to replace or destroy code. A deploy can also take over the replicas of a service
  * that is being destroyed.

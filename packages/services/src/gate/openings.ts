@@ -2,7 +2,7 @@
 
 import { ACCESS_KINDS, type Access, findGuard, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { type DeploymentRecord, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { type DeploymentRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { isOpen, readOwn } from "../core/catalog.ts";
 import { isWaitingForData } from "../core/progress.ts";
 import {
@@ -118,7 +118,7 @@ export function listOpenings(
       throw refuse({ service, place, limit });
     if (!exceeds(access, limit)) continue;
     const isSimilar = !isSameAccess(access, resolveAccess(rules, place));
-    const isStrict = isOutdated || isSimilar || isMisplaced(before.inForce, rules, place);
+    const isStrict = isOutdated || isSimilar || isMisplaced(before.inForce, rules, place, next.get(service).wanted);
     const isRollback = next.author === "command" && next.proposals.has(service) && next.consent.isForced !== true;
     if (isRollback && isStrict && admitsNobody(admitBoth(access, limit)))
       throw new ServiceError(
@@ -153,11 +153,14 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
  * Reports whether the lists in force at a place were not meant for what the next rules lead to: the path only falls to
  * another service, or it gets back a list of its own. Their users must not get in by that.
  */
-function isMisplaced(inForce: readonly HostRule[], rules: readonly HostRule[], place: Place): boolean {
+function isMisplaced(inForce: readonly HostRule[], rules: readonly HostRule[], place: Place, spec: Spec): boolean {
   const previous = findOwner(inForce, place);
   const owner = findOwner(rules, place);
   if (previous?.service !== owner?.service && isDeeper(previous, owner)) return true;
-  return ACCESS_KINDS.some((kind) => isDeeper(findGuard(rules, place, kind), findGuard(inForce, place, kind)));
+  // The copy of an inherited list is not the path's own.
+  const copies = spec.amendments?.copied?.filter((copy) => isSamePlace(copy, place)) ?? [];
+  const kinds = ACCESS_KINDS.filter((kind) => !copies.some((copy) => copy.kind === kind));
+  return kinds.some((kind) => isDeeper(findGuard(rules, place, kind), findGuard(inForce, place, kind)));
 }
 
 /**
@@ -211,7 +214,7 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
   // Nobody knows what the other hosts have inherited in the past, so only the service's own lists count as old ones.
   const rules = buildRules(service, settings);
   const record = view.listedService(service);
-  const present = record === undefined ? [] : readExposure(view, record, before.inForce).hosts;
+  const present = record === undefined ? [] : listPresentPlaces(view, record, before);
   const remembered = recallExposure(view, runtime.project, service)?.hosts ?? [];
   const isReplaced = (rule: Place) => !settings.hosts.some((one) => one.host === rule.host);
   const onHost = remembered.filter((rule) => rule.host === host);
@@ -224,6 +227,13 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
     rule.host !== host && !isReplaced(rule) && exceeds(resolveAccess(rules, rule), rule);
   const gained = (record === undefined ? remembered : present).filter(isStricter);
   return [...onHost, ...replaced, ...gained];
+}
+
+/** Untried code does not get its new paths yet, but their lists are the last that the user has asked for. */
+function listPresentPlaces(view: ServiceView, record: ServiceRecord, before: Ingress): (Place & Access)[] {
+  const inForce = readExposure(view, record, before.inForce).hosts;
+  const untried = record.lastRun === undefined ? [] : readExposure(view, record, before.wanted).hosts;
+  return [...inForce, ...untried.filter((place) => !inForce.some((one) => isSamePlace(one, place)))];
 }
 
 /** Returns the lists that a path had on each of the former hosts. */

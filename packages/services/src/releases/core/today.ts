@@ -107,7 +107,8 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   // A later service may be a gateway with a login of its own. Even if a restore destroys it, its hosts do not return.
   const ofLater = others.filter((rule) => !peers.some((peer) => peer.name === rule.service));
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
-  const closed = moves.map((place) => claimHost(place).subject);
+  const untried = lastRun ? wanted.settings.hosts.filter((one) => listEnclosing(settings.hosts, one).length === 0) : [];
+  const closed = [...moves, ...untried].map((place) => claimHost(place).subject);
   const copies = [...(amendments?.copied ?? []), ...(earlier.amendments?.copied ?? [])];
   const copied = copies.length === 0 ? undefined : copies;
   const limits = [...(listYielded(earlier.settings, settings) ?? []), ...(lastRun ? listLimits(lastRun) : [])];

@@ -141,9 +141,17 @@ export function listListenerRules(records: readonly ServiceRecord[], hosts: read
   return rules.filter(isUsable).sort((a, b) => a.port - b.port);
 }
 
-function listYielded(record: ServiceRecord) {
-  const tables = specsOf(record).map(({ amendments }) => amendments?.yielded);
-  return tables.filter((table) => table !== undefined);
+const listYielded = (record: ServiceRecord) => specsOf(record).flatMap((spec) => readYielded(spec));
+
+/** At a place that the service has itself, its own lists have the present passwords. */
+function readYielded({ amendments, settings }: Spec): (Place & Access)[][] {
+  if (amendments?.yielded === undefined) return [];
+  const own = buildRules("", settings);
+  const renew = (limit: Place & Access) =>
+    own.some((rule) => isSamePlace(rule, limit))
+      ? { ...limit, ...intersectAccess(limit, resolveAccess(own, limit)) }
+      : limit;
+  return [amendments.yielded.map(renew)];
 }
 
 /** Returns the tables of lists that apply to a service besides those of its settings. */
@@ -278,8 +286,17 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
   if (isDeeper(successor, owner)) return admitBoth(requested, access);
   // A service that gives a path up to the one above keeps its own lists there, and goes on inheriting the others.
   const rules = isDeeper(owner, successor) ? [owner, ...wanted] : wanted;
-  return intersectAccess(resolveAccess(rules, place), access);
+  const coming = resolveAccess(rules, place);
+  // Both services may inherit one list, whose new form then replaces the old one.
+  const choose = (kind: AccessKind) =>
+    isSameGuard(findGuard(ways, place, kind), findGuard(rules, place, kind), owner)
+      ? intersectAccess(access, coming)
+      : intersectAccess(coming, access);
+  return { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
 }
+
+const isSameGuard = (a: HostRule | undefined, b: HostRule | undefined, heir: HostRule): boolean =>
+  a !== undefined && a.service === b?.service && a.service !== heir.service && isSamePlace(a, b);
 
 /** The new lists replace those of a host that is dropped. They do not replace those of a path that has fallen to it. */
 function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
