@@ -134,6 +134,15 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await recover(second, "second")).toBe("1 2 4 5");
   });
 
+  it("ignores the settings that another tool's recovery has left behind", async () => {
+    await begin();
+    await sql("ALTER SYSTEM SET recovery_target_time = '2025-01-01 00:00:00+00'");
+    await sql("ALTER SYSTEM SET recovery_min_apply_delay = '1h'");
+    await box.copyFrozen("configured");
+    await archive(2);
+    expect(await recover("end", "configured")).toBe("1 2");
+  });
+
   it("brings back a dropped database, although nothing was committed in between", async () => {
     await begin({ POSTGRES_DB: "shop" });
     await sql("CREATE TABLE orders AS SELECT 7", "shop");

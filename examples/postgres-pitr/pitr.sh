@@ -218,7 +218,10 @@ replay() {
   shift 3
   if has_left_timeline "$timeline"; then return; fi
   touch "$PGDATA/recovery.signal"
+  # Other tools leave their recovery settings in the configuration. They must be cleared before the target is set.
   "$@" -c listen_addresses= -c unix_socket_directories="$SCRATCH" -c hot_standby=off -c logging_collector=off \
+    -c recovery_target= -c recovery_target_name= -c recovery_target_time= -c recovery_target_xid= \
+    -c recovery_min_apply_delay=0 -c recovery_end_command= -c archive_cleanup_command= \
     -c archive_mode=on -c archive_command= \
     -c restore_command="bash '$SELF' restore %f %p" -c recovery_target_lsn="$position" -c recovery_target_inclusive="$is_included" \
     -c recovery_target_timeline="$timeline" -c recovery_target_action=promote &
