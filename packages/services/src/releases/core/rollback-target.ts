@@ -293,6 +293,8 @@ export class RollbackTargets {
       throw new ServiceError(`${name} no longer has its revision of ${label}, so nothing was changed`);
     const oldest = listStoredReleases(this.#view, this.#project).find((one) => Object.hasOwn(one.services, name));
     const recorded = this.#addKeptLists(record, state) ?? file.settings;
+    if (state.settings !== undefined && recorded !== state.settings)
+      warnings.push(`${name} keeps the restrictions that were added to ${label}, because only a deploy lifts them`);
     const settings = recorded ?? readOwn(oldest?.services ?? {}, name)?.settings ?? wanted.settings;
     if (recorded === undefined && this.#differs(name, state) && settings.hosts.length > 0)
       warnings.push(
