@@ -41,6 +41,7 @@ class Writer {
       "deploy one": () => this.#deployOne(this.#pickServer().name, this.#chooseBlocking()),
       "deploy several": () => this.#deploySeveral(),
       "deploy and regret": () => this.#deployAndRegret(),
+      "deploy without replicas": () => this.#deployWithoutReplicas(),
       "prune and regret": () => this.#pruneAndRegret(),
       rollback: () => this.#rollBack(),
       "rollback one": () => this.#type(`rollback ${this.#pickServer().name}`),
@@ -129,9 +130,19 @@ class Writer {
   /** The deploy succeeds, but the user does not like the new version. */
   #deployAndRegret(): void {
     this.#project.edit(false);
-    this.#addDeploy([], this.#project.file);
+    this.#addDeploy(this.#traits.has("membership") ? ["--prune"] : [], this.#project.file);
     this.#type("rollback");
     this.#releases++;
+  }
+
+  /** A service misses the trial of a deploy, which the user may take back before it runs again. */
+  #deployWithoutReplicas(): void {
+    const { name } = this.#pickServer();
+    this.#add(`scale ${name} 0`);
+    this.#project.edit();
+    this.#addDeploy([], this.#project.file);
+    if (this.#rng.chance(0.5)) this.#rollBack();
+    this.#add(`scale ${name} 1`);
   }
 
   /** The user leaves a service out by mistake, and goes back to some release that had it. */

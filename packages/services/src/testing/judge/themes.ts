@@ -20,6 +20,7 @@ export type Step =
   | "deploy one"
   | "deploy several"
   | "deploy and regret"
+  | "deploy without replicas"
   | "prune and regret"
   | "rollback"
   | "rollback one"
@@ -51,6 +52,8 @@ export const THEMES: readonly Theme[] = [
   { traits: ["two services", "hosts", "failures"], steps: ["deploy", "deploy", "deploy", "deploy one"] },
   { traits: ["hosts", "membership", "failures"], steps: ["deploy", "deploy", "deploy", "rollback"] },
   { traits: ["two services", "hosts"], steps: ["deploy", "deploy", "prune and regret"] },
+  { traits: ["two services", "hosts", "membership"], steps: ["deploy", "deploy and regret"] },
+  { traits: ["two services", "hosts", "failures"], steps: ["deploy", "deploy without replicas"] },
   { traits: ["hosts", "membership", "volumes"], steps: ["deploy", "deploy", "backup", "restore", "restore", "undo"] },
   { traits: ["ports"], steps: ["deploy", "deploy", "rollback", "rollback one"] },
   { traits: ["failures", "overlaps"], steps: ["deploy", "deploy", "scale", "scale", "stop"] },

@@ -220,9 +220,11 @@ export class HostCheck implements Check {
       const verdict = verdicts.get(visitor);
       return verdict?.isAdmitted ? verdict.service : "nothing";
     };
-    // A deploy that has failed or is paused has not got its new paths, but its lists apply there.
-    const isStuck = ({ name }: Service) =>
-      ["failed", "paused"].some((phase) => now.services.get(name)?.phase === phase);
+    // A deploy that has failed, is paused or is untried has not got its new paths, but its lists apply there.
+    const isStuck = ({ name }: Service) => {
+      const status = now.services.get(name);
+      return status?.phase === "failed" || status?.phase === "paused" || status?.wanted === 0;
+    };
     const failed = [...this.#model.latest.values()].filter(isStuck);
     const guarded = visit(failed.flatMap(listRules));
     for (const visitor of new Set([...expected.keys(), ...found.keys()])) {
