@@ -35,7 +35,7 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   closeAllOpenings(next, before, hosts, (opening) => !isDeploy || hasFallenToOther(next, opening));
   keepPathsBelowOpen(next, before.inForce);
   renewWays(next);
-  if (!isDeploy) keepAdmitted(next, before.inForce);
+  keepAdmitted(next, before.inForce);
   keepLastRunRestricted(next, before.inForce);
 }
 

@@ -86,7 +86,7 @@ function narrowWays(earlier: Ways, present: Ways): Ways {
   };
 }
 
-/** The lists of another service's deploy also apply to old code. If that deploy is reverted, they stay for this one. */
+/** The lists of a deploy also apply to old code. They stay if that deploy is reverted, or one of other services ends it. */
 export function keepAdmitted(next: NextState, before: readonly HostRule[]): void {
   const after = listHostRules(next.list());
   const opened = before.filter(
@@ -96,6 +96,7 @@ export function keepAdmitted(next: NextState, before: readonly HostRule[]): void
   );
   for (const name of new Set(opened.map(({ service }) => service))) {
     const record = next.get(name);
+    if (next.author === "deploy" && next.consent.together?.some((one) => one.name === name)) continue;
     if (isOnTrial(record) && record.good !== undefined) next.update(name, { admitted: listAdmitted(before, name) });
   }
 }
