@@ -196,7 +196,9 @@ function limitByRenamed(
     };
     const losing = own.filter((rule) => rule[kind] !== undefined && isGaining(rules, inForce, rule));
     if (losing.length === 0 || !isGaining(inForce, rules, place)) continue;
-    const clients = keepKnownClients(access, losing)[kind];
+    // If only the host was renamed, the present list is meant for the same pages.
+    const twin = losing.find(({ prefix }) => prefix === place.prefix);
+    const clients = keepKnownClients(access, losing)[kind] ?? twin?.[kind];
     if (clients === undefined) return closeToAll({});
     limit = { ...limit, [kind]: clients };
   }

@@ -65,6 +65,11 @@ export class HostCheck implements Check {
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
     const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
     this.#invite(combineRules(onPresentHosts, before).filter(hasList));
+    const withAdmin = onPresentHosts.map((one, i) => ({
+      ...one,
+      keys: { ...one.keys, admin: command.file[i]?.keys.admin },
+    }));
+    this.#invite(combineRules(withAdmin, before).filter(hasList));
     // Those lists go with their service, and a path that is left behind then admits whom it did before.
     const asked = visit(command.file.flatMap(listRules));
     for (const [visitor, { isAdmitted }] of visit(before.table?.ingress?.hosts))
