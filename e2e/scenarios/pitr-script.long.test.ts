@@ -143,6 +143,15 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await recover("end", "configured")).toBe("1 2");
   });
 
+  it("creates the directory of a tablespace that is newer than the backup", async () => {
+    await begin();
+    const directory = await box.exec('install -d -o postgres "$PGDATA/new space"; echo "$PGDATA/new space"');
+    await sql(`CREATE TABLESPACE space LOCATION '${directory}'`);
+    await sql("ALTER TABLE t SET TABLESPACE space");
+    await archive(2);
+    expect(await recover("end")).toBe("1 2");
+  });
+
   it("brings back a dropped database, although nothing was committed in between", async () => {
     await begin({ POSTGRES_DB: "shop" });
     await sql("CREATE TABLE orders AS SELECT 7", "shop");

@@ -106,7 +106,18 @@ flush() {
 restore() {
   local file
   file=$(locate_file "$1")
-  [[ -e $file ]] && zstd -dcq "$file" >"$2"
+  [[ -e $file ]] && zstd -dcq "$file" >"$2" && create_tablespaces "$1" "$2"
+}
+
+# The log has CREATE TABLESPACE, but not the mkdir before it. The arguments are the name and the path of a segment.
+create_tablespaces() {
+  local directory
+  [[ $1 =~ ^[0-9A-F]{24}$ ]] || return 0
+  ln -sf "$(realpath "$2")" "$SCRATCH/$1"
+  while read -r directory; do
+    mkdir -p "$directory" || say "create $directory for the user postgres, because the log puts a tablespace there"
+  done < <(pg_waldump --rmgr=Tablespace "$SCRATCH/$1" 2>/dev/null | sed -n 's/.*desc: CREATE [0-9]* "\(.*\)"$/\1/p')
+  rm "$SCRATCH/$1"
 }
 
 # Prints the archived segments that the database may lack: those of the newest timeline, from its last checkpoint on.
