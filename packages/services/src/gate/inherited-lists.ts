@@ -1,6 +1,6 @@
 // A path can inherit its lists from another service. It gets copies of them before a change of that service lifts them.
 
-import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
+import { type Access, findGuard, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import { type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
@@ -102,7 +102,12 @@ export function narrowCopies(next: NextState, before: Ingress): void {
       const earlier = resolveAccess(former, place);
       const isReopened = admitsNobody(earlier) && !admitsNobody(inherited);
       const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
-      if (!isOwn || !isLater || !isWider(resolveAccess(after, place), inherited, kind)) continue;
+      const own = { [kind]: resolveAccess(after, place)[kind] };
+      if (!isOwn || !isLater || !isWider(own, inherited, kind)) continue;
+      // The first list of another project is not meant to replace the copy.
+      const guard = next.find(findGuard(others, place, kind)?.service ?? name);
+      const isForeign = earlier[kind] === undefined && guard?.wanted.runtime.project !== wanted.runtime.project;
+      if (isForeign && admitsNobody(admitBoth(own, { [kind]: inherited[kind] }))) continue;
       const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
       limits.set(formatPlace(place), { service: name, place, limit });
     }

@@ -1,7 +1,7 @@
 // Writes the lists that close an opening into the specs of a service.
 
 import { ACCESS_KINDS, type AccessKind, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import { LIST_MAX, SETTING_KEYS, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
+import { LIST_MAX, SETTING_KEYS, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { resolveWithSimilar } from "../traffic/core/access/similar-paths.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
@@ -19,7 +19,7 @@ export function closeOpenings(
 ): ServiceRecord {
   const { name, wanted, good } = record;
   const others = rules.filter(({ service }) => service !== name);
-  const present = next.view.listedService(name)?.wanted.settings;
+  const present = next.view.listedService(name)?.wanted;
   const close = (spec: Spec) => restrict(name, spec, openings, others, present);
   const isSettled = good !== undefined && good.release === wanted.release;
   return { ...record, wanted: close(wanted), good: isSettled ? close(good) : good };
@@ -31,7 +31,7 @@ export function restrict(
   spec: Spec,
   openings: readonly Opening[],
   others: readonly HostRule[],
-  present: Settings | undefined,
+  present: Spec | undefined,
 ): Spec {
   const rules = [...buildRules(service, spec.settings), ...others];
   const added = openings.filter(({ place }) => !spec.settings.hosts.some((one) => isSamePlace(one, place)));
@@ -48,14 +48,23 @@ export function restrict(
   );
   const settings = { ...spec.settings, hosts, ...spellOut(rows) };
   const copied = hosts.flatMap((place) => {
-    const inherited = ACCESS_KINDS.filter((kind) => isInheriting(service, rules, place, kind));
+    const inherited = ACCESS_KINDS.filter(
+      (kind) => isInheriting(service, rules, place, kind) && !hasOwnList(present, place, kind),
+    );
     return inherited.map((kind) => ({ ...place, kind }));
   });
-  return amend(spec, keepSpelling(service, settings, present, others), { kept, copied });
+  return amend(spec, keepSpelling(service, settings, present?.settings, others), { kept, copied });
 }
 
 /** Reports whether a service leaves one kind of list for a place to other services. */
 function isInheriting(service: string, rules: readonly HostRule[], place: Place, kind: AccessKind): boolean {
   const isDecisive = (rule: HostRule) => rule[kind] !== undefined || rule.lifts?.includes(kind) === true;
   return listEnclosing(rules, place).find(isDecisive)?.service !== service;
+}
+
+/** A list that a service's file has for a place is no copy, even if the gate keeps it for code that has inherited one. */
+function hasOwnList(spec: Spec | undefined, place: Place, kind: AccessKind): boolean {
+  if (spec === undefined) return false;
+  const isCopy = spec.amendments?.copied?.some((one) => one.kind === kind && isSamePlace(one, place)) === true;
+  return !isCopy && buildRules("", spec.settings).some((rule) => isSamePlace(rule, place) && rule[kind] !== undefined);
 }
