@@ -228,6 +228,15 @@ it.for([
   expect(visit("shop.test")).toBe(answer);
 });
 
+it("keeps a maintenance page on a path whose new service is deployed after a failure", async () => {
+  const { deploy, setPage, visit } = await start();
+  const web = define("web", 1, { hosts: [SHOP] });
+  await deploy(web, define("admin", 1, { hosts: [ADMIN], behaviour: "fail" }));
+  await setPage("shop-web", PAGE);
+  await deploy(web, define("admin", 2, { hosts: [ADMIN] }));
+  expect(visit("shop.test", "/admin")).toBe("the maintenance page");
+});
+
 it("gives an open service no path below a maintenance page", async () => {
   const { deploy, setPage } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [WWW] }));

@@ -2,9 +2,10 @@
 import { type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord, specsOf } from "@keelson/service-records/schemas";
-import { listMembers } from "../../../core/history.ts";
+import { listMembers, listPossibleSpecs } from "../../../core/history.ts";
 import { type Admitted, admit } from "../../../gate/gate.ts";
 import { NextState } from "../../../gate/next-state.ts";
+import { listFinalRules } from "../../../gate/openings.ts";
 import { listHostRules } from "../../../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../../../traffic/core/host-settings.ts";
 
@@ -22,8 +23,9 @@ export function planMaintenance(
     throw new ServiceError(`${name} has no Host=, so the ingress has no requests to answer for it`);
   const next = new NextState(view, "command");
   next.update(name, { maintenance });
+  const heirs = listHeirs(view, name, rules);
   for (const other of listMembers(view, project))
-    if (overlap(listHosts(other, rules), hosts)) next.update(other.name, { maintenance });
+    if (heirs.includes(other.name) || overlap(listHosts(other, rules), hosts)) next.update(other.name, { maintenance });
   if (maintenance === undefined) forgetPages(next, project, hosts);
   return admit(next);
 }
@@ -33,6 +35,18 @@ function listHosts(record: ServiceRecord, rules: readonly HostRule[]): Place[] {
   const own = specsOf(record).flatMap(({ settings }) => settings.hosts);
   const isKnown = (rule: HostRule) => listEnclosing(own, rule).length > 0;
   return [...own, ...rules.filter((rule) => rule.service === record.name && !isKnown(rule))];
+}
+
+/** Returns the services that may get some of a service's visitors when the unfinished deploys succeed or fail. */
+function listHeirs(view: ServiceView, name: string, rules: readonly HostRule[]): string[] {
+  const records = view.listedServices();
+  const isServed = (place: Place) => listEnclosing(rules, place)[0]?.service === name;
+  const claimants = records.filter((record) =>
+    listPossibleSpecs(view, record).some(({ settings }) => settings.hosts.some(isServed)),
+  );
+  const final = listFinalRules(view, records);
+  const own = rules.filter(({ service }) => service === name);
+  return [...claimants.map((one) => one.name), ...own.flatMap((rule) => listEnclosing(final, rule)[0]?.service ?? [])];
 }
 
 const overlap = (a: readonly Place[], b: readonly Place[]): boolean =>
