@@ -43,6 +43,8 @@ export class HostCheck implements Check {
   readonly #verdicts = new Map<string, Verdicts>();
   /** The visitors whom each service has refused at the last rest at which it had their path. */
   readonly #refused = new Map<string, Set<string>>();
+  /** Whether each visitor was admitted at the last rest at which any service had the path. */
+  readonly #lastVerdicts = new Map<string, boolean>();
 
   /** The hosts and paths that stay in the file, while a deploy is the only command. */
   #staying: string[] = [];
@@ -56,6 +58,7 @@ export class HostCheck implements Check {
     this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
     // Until a service has returned to its path, the one above may refuse visitors whom both had admitted.
     if (command.verb === "rollback" && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
+    if (command.verb === "rollback") this.#inviteToUnserved(before);
     if (command.verb !== "deploy") return;
     const doomed = listDoomed(typed);
     const names = command.file.map(({ name }) => name);
@@ -122,10 +125,19 @@ export class HostCheck implements Check {
 
   learn({ now }: Rest): void {
     this.#staying = [];
-    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))
+    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
+      this.#lastVerdicts.set(visitor, isAdmitted);
       if (!isAdmitted) this.#listRefused(service).add(visitor);
+    }
     // The deploy of a service that is paused or has no replicas may go on later.
     if (listServers(now).every(([name]) => isServing(now, name))) this.#invited.clear();
+  }
+
+  /** If several services return to a host, the first one may for a while refuse the visitors of another. */
+  #inviteToUnserved({ table }: Observation): void {
+    const present = visit(table?.ingress?.hosts);
+    for (const [visitor, isAdmitted] of this.#lastVerdicts)
+      if (isAdmitted && !present.has(visitor)) this.#invited.add(visitor);
   }
 
   #isBelowFile(rule: HostRule, file: readonly Service[]): boolean {
@@ -234,7 +246,9 @@ export class HostCheck implements Check {
     const guarded = visit(failed.flatMap(listRules));
     for (const visitor of new Set([...expected.keys(), ...found.keys()])) {
       const reached = describe(found, visitor);
-      if (reached === "nothing" && guarded.get(visitor)?.isAdmitted === false) continue;
+      const guard = guarded.get(visitor);
+      const hasKeptList = guard !== undefined && now.services.get(guard.service)?.amendments !== undefined;
+      if (reached === "nothing" && (guard?.isAdmitted === false || hasKeptList)) continue;
       const wanted = describe(expected, visitor);
       demand(reached === wanted, "exact-access", `${visitor} reaches ${reached} instead of ${wanted}`);
     }
