@@ -23,6 +23,29 @@ function editSavedVolume(sim: SimVolumes, id: string, changes: Partial<VolumeRec
   );
 }
 
+/** Gives the database a new volume and deletes the old one. `atMs` is a time before that. */
+async function upgradeAndDelete() {
+  const story = await start();
+  const { shop, operator, pass, now } = story;
+  await pass(2);
+  const atMs = now() - MINUTE_MS;
+  await pass(2);
+  const upgrade = { ...LOGGED, version: 2, image: "db:2", mounts: { ...LOGGED.mounts, "/data": "shop_db17" } };
+  await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+  await operator.call("removeVolume", { volume: "shop_db", scope: "volume" });
+  await shop.settle();
+  await pass(3);
+  return { ...story, atMs };
+}
+
+it("refuses to restore a deleted volume while the machine of its service is offline", async () => {
+  const { shop, sim, atMs } = await upgradeAndDelete();
+  const { machineId } = sim.volume("shop_db17");
+  sim.fleet.machines.find(({ id }) => id === machineId)?.kill();
+  await sim.fleet.until("the machine is offline", () => sim.view.fleet.machine(machineId) === undefined);
+  await expect(shop.restore({ atMs })).rejects.toThrow("First run fleetctl backup restore shop-db --machine");
+});
+
 describe("a recovery", () => {
   it("finds a log of which the saved state knows only the base", async () => {
     const { shop, sim, pass, now } = await start();
@@ -177,6 +200,18 @@ describe("a recovery", () => {
     expect(started).not.toContain("shop-db@1.service");
     expect(await copy.command((now) => orderImport(now, "shop_db17", undefined))).toContain("ready on n1");
     expect(started).toContain("shop-db@1.service");
+  });
+
+  it("brings back a deleted volume that was restored while its service was stopped", async () => {
+    const { shop, sim, operator, atMs, pass } = await upgradeAndDelete();
+    await operator.call("stopProject", {}, "shop");
+    await shop.settle();
+    await shop.restore({ atMs });
+    await pass(3);
+    const restored = sim.disks.directories.get(`${sim.volume("shop_db").machineId} ${ROWS}`);
+    const { sim: copy } = await recover(shop);
+    expect(restored).toBeDefined();
+    expect(copy.disks.directories.has(`n1 ${ROWS}`)).toBe(true);
   });
 
   it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {

@@ -30,7 +30,9 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
   if (isLeaving) moveUnits(situation, change, operation, targetId);
   // Like the pin of a destroyed unit, this one brings the first service that uses the volume to its machine.
   for (const volume of volumes.filter((one) => listPins(view, one).length === 0)) {
-    const unit = findOwner(volume.path) ?? `${volume.id}.volume`;
+    // A volume that returns must stay with a stopped service, which has no unit that could claim it.
+    const user = volume.formerUsers?.find((one) => view.fleet.pin(one)?.machineId === targetId);
+    const unit = findOwner(volume.path) ?? user ?? `${volume.id}.volume`;
     const { machineId = targetId, volumes: paths = [], created = [] } = view.fleet.pin(unit) ?? {};
     if (machineId === targetId)
       change.putPin(unit, { machineId, volumes: [...paths, volume.path], created: [...created, volume.path] });

@@ -7,14 +7,14 @@ import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
 import { isDispensable, listRecoveryChoices } from "./holds.ts";
 import { listMissingLabels } from "./labels.ts";
-import { chooseTarget, findHeir, listServers } from "./machines.ts";
+import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
 import { MINUTE_MS } from "./policy.ts";
 import { createOperation, listHolding, listWaitingUnits } from "./queue.ts";
 import { formatInstant } from "./sources.ts";
 import { describeSurvivor, isOnlySurvivor } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { findGroup, listUsers } from "./usage.ts";
+import { findGroup, findUsersMachine, listUsers, listVolumesOn } from "./usage.ts";
 
 const RETRY_MS = 5 * MINUTE_MS;
 
@@ -69,10 +69,14 @@ export function planRecovery(situation: Situation, volume: VolumeRecord): Operat
   if (choice !== undefined) return { reason: choice, needs: "operator" };
   if (listMissingLabels(situation).length > 0)
     return { reason: "its machine is about to get the labels of the lost one", needs: "start" };
+  const homeId = findUsersMachine(view, volume);
+  const companions = homeId === undefined ? [] : listVolumesOn(view, homeId);
+  if (companions.some((one) => one.isLost && isAwaited(view, one)))
+    return { reason: "it follows the other volumes of its service", needs: "start" };
   try {
     const group = volume.isRemoved ? { units: [], volumes: [volume], others: [] } : findGroup(view, machineId, [path]);
     const { atMs, exactMs } = view.single("backup")?.recovery ?? {};
-    const request = { machineId: chooseTarget(view, group, heir), atMs, exactMs };
+    const request = { machineId: chooseTarget(view, group, isOnline(view, homeId) ? homeId : heir), atMs, exactMs };
     const operation = createOperation(situation, {
       kind: "restore",
       cause: "recovery",

@@ -55,6 +55,15 @@ export function listPins({ fleet }: ServiceView, { machineId, path, isRemoved }:
   );
 }
 
+/** Returns the machine to which the services of a removed volume are pinned now. The volume must return there. */
+export function findUsersMachine(
+  { fleet }: ServiceView,
+  { isRemoved, formerUsers = [] }: Place,
+): MachineId | undefined {
+  const ids = isRemoved ? formerUsers.map((unit) => fleet.pin(unit)?.machineId) : [];
+  return ids.find((id) => id !== undefined);
+}
+
 /** Reports whether a unit has run on a volume, so that it must exist. */
 export const isCreated = (view: ServiceView, place: Place): boolean =>
   listPins(view, place).some(([, pin]) => pin.created.some((one) => isWithin(one, place.path)));

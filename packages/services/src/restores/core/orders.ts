@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
 import type { Choice, OperationRecord, ProjectRestore, Undoable, VolumeRecord } from "@keelson/service-records/schemas";
-import { ServiceError } from "@keelson/service-records/schemas";
+import { parseReplicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { findProject } from "../../backups/core/code.ts";
 import { isHolding, listHeld } from "../../backups/core/holds.ts";
@@ -15,7 +15,7 @@ import { enqueue, isLeftAlone, orderBackups, refuseOnlyRead, type UserOrder } fr
 import { choosePoint, chooseTime, findPoint, listSavedProjects, type RestorePoint } from "../../backups/core/points.ts";
 import { requireWantedTime } from "../../backups/core/shortfall.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
-import { findGroup, listPins, readVolumes } from "../../backups/core/usage.ts";
+import { findGroup, findUsersMachine, formatName, listPins, readVolumes } from "../../backups/core/usage.ts";
 import { listMembers } from "../../core/history.ts";
 import { describePlan } from "./plan-text.ts";
 
@@ -56,11 +56,15 @@ export function listAllServices(view: ServiceView, project: string, release = ""
   return [...new Set([...names, ...Object.keys(view.get("saved", release)?.services ?? {})])].sort();
 }
 
-/** Returns the machine to which the service of a removed volume has moved since. The volume must return there. */
-function findUsersMachine(view: ServiceView, volume: VolumeRecord): MachineId | undefined {
-  const { isRemoved, formerUsers = [], machineId } = volume;
-  const ids = isRemoved ? formerUsers.map((unit) => view.fleet.pin(unit)?.machineId) : [];
-  return ids.find((id) => id !== machineId && isOnline(view, id));
+/** Returns the machine to which the service of a removed volume has moved since. @throws ServiceError */
+function findNewMachine(view: ServiceView, volume: VolumeRecord): MachineId | undefined {
+  const id = findUsersMachine(view, volume);
+  if (id === undefined || isOnline(view, id)) return id === volume.machineId ? undefined : id;
+  const service = parseReplicaUnit(volume.formerUsers?.[0] ?? "")?.service;
+  if (service === undefined || view.listedService(service) === undefined) return undefined;
+  throw new ServiceError(
+    `the deleted volume ${formatName(volume)} must return to the machine of ${service}, which is offline. First run fleetctl backup restore ${service} --machine MACHINE, and then repeat this command`,
+  );
 }
 
 /** Returns one operation for each machine. Only the volumes of a machine that is offline go to `request.machineId`. @throws ServiceError */
@@ -74,11 +78,11 @@ function orderOperations(situation: Situation, choices: readonly Choice[], reque
   if (request.machineId !== undefined && targets.every(isHome))
     throw new ServiceError("no volume of the project is on a machine that is offline: leave out --machine");
   const forgetData = request.forgetData?.flatMap((name) => matchVolumes(situation, name).map(({ id }) => id));
-  const groups = Map.groupBy(targets, (one) => `${one.machineId} ${one.isRemoved} ${findUsersMachine(view, one)}`);
+  const groups = Map.groupBy(targets, (one) => `${one.machineId} ${one.isRemoved} ${findNewMachine(view, one)}`);
   return Array.from(groups.values(), (own): UserOrder => {
     const [first] = own as [VolumeRecord];
     const common = { choices: choices.filter(({ volume }) => own.some(({ id }) => id === volume)) };
-    const userId = findUsersMachine(view, first);
+    const userId = findNewMachine(view, first);
     if (userId !== undefined) return { kind: "restore", volumes: own, request: { ...common, machineId: userId } };
     if (isHome(first)) return { kind: "restore", volumes: own, request: { ...common, isInPlace: request.isInPlace } };
     const group = findGroup(view, first.machineId, first.isRemoved ? [] : own.map(({ path }) => path));
