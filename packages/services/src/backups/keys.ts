@@ -7,6 +7,7 @@ import type { BackupSettings, Sealed, StoredLocation, VolumeRecord } from "@keel
 import { NoKeyError, ServiceError } from "@keelson/service-records/schemas";
 import { Location } from "@keelson/volumes/core";
 import { DEFAULT_RETENTION } from "./core/retention.ts";
+import { findCredentials } from "./core/settings.ts";
 import { type Situation, Transaction } from "./core/transaction.ts";
 import { readSituation } from "./situation.ts";
 
@@ -83,5 +84,6 @@ export async function readLocation(parts: Parts, id: string): Promise<Location> 
   const candidates = listOpen(view).flatMap(({ request }) => request.settings?.location ?? []);
   const stored = [...(view.single("backup")?.locations ?? []), ...candidates].find((location) => location.id === id);
   if (stored === undefined) throw new ServiceError("the off-site location has been changed in the meantime");
-  return Location.parse(JSON.parse(await unseal(parts, stored.sealed)));
+  const { sealed } = findCredentials(view.single("backup"), stored);
+  return { ...Location.parse(JSON.parse(await unseal(parts, sealed))), url: stored.url };
 }

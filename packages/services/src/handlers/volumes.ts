@@ -27,7 +27,7 @@ import {
 import { canCancel } from "../backups/core/queue.ts";
 import { removeBackup } from "../backups/core/remove-backup.ts";
 import { listSavedFiles, orderBrowse, orderExec } from "../backups/core/session-orders.ts";
-import { changeSettings } from "../backups/core/settings.ts";
+import { changeSettings, stripResumed } from "../backups/core/settings.ts";
 import { formatTime } from "../backups/core/sources.ts";
 import type { Situation } from "../backups/core/transaction.ts";
 import { listUnrecorded } from "../backups/core/upkeep.ts";
@@ -234,6 +234,6 @@ async function resume(parts: Parts): Promise<OperationRecord[]> {
   if (!isSuspended) return [];
   if (id === undefined) return await configure(parts, { location: null });
   const [old, { nowMs, createId }] = [await readLocation(parts, id), readSituation(parts)];
-  const url = `${old.url.replace(/\/resumed-[\w-]+$/, "")}/resumed-${formatTime(nowMs).slice(0, 10)}-${createId()}`;
+  const url = `${stripResumed(old.url)}/resumed-${formatTime(nowMs).slice(0, 10)}-${createId()}`;
   return await configure(parts, { location: { ...old, url } });
 }

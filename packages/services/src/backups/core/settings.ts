@@ -55,3 +55,16 @@ export function adoptLocation(locations: readonly StoredLocation[], source: Stor
     one.url === knownUrl ? { ...one, url: source.url, sealed: source.sealed } : one;
   return [...locations.filter(({ id }) => id !== source.id).map(correct), source];
 }
+
+/** Returns the URL that the operator has chosen, without the subdirectory of `fleetctl backup resume`. */
+export const stripResumed = (url: string): string => url.replace(/\/resumed-[\w-]+$/, "");
+
+/**
+ * Returns the location whose credentials open another one. What a lost cluster has written lies around the present
+ * location, and no command can give it new credentials of its own.
+ */
+export function findCredentials(settings: BackupSettings | undefined, wanted: StoredLocation): StoredLocation {
+  const present = settings?.locations.find(({ id }) => id === settings.location);
+  const isSamePlace = present !== undefined && stripResumed(present.url) === stripResumed(wanted.url);
+  return isSamePlace && wanted.isReadOnly === true ? present : wanted;
+}
