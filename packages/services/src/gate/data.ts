@@ -1,4 +1,5 @@
 // The rule: no data is left behind, or gets a second writer.
+import { wantsReplicas } from "../core/progress.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
 import { checkGivenUpVolumes } from "../data/core/given-up.ts";
@@ -17,7 +18,7 @@ export function keepDataSafe(next: NextState): void {
   });
   for (const proposal of proposals) {
     const isRollback = rolledBack.includes(proposal);
-    if (isRollback || next.author === "deploy")
+    if (isRollback || next.author === "deploy" || isStarting(next, proposal.name))
       checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
   }
   const guarded = guardData(view, proposals, consent);
@@ -30,4 +31,12 @@ export function keepDataSafe(next: NextState): void {
   const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
   const updates = [...pins, ...noteFormerUsers(view, changes)];
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
+}
+
+/** A service may have got its volumes while it had no replicas. A restore brings its own data. */
+function isStarting(next: NextState, name: string): boolean {
+  const before = next.view.listedService(name);
+  const after = next.get(name);
+  const isRestoring = after.isRestored === true && after.wanted.release !== before?.wanted.release;
+  return before !== undefined && !wantsReplicas(before) && wantsReplicas(after) && !isRestoring;
 }

@@ -214,6 +214,19 @@ describe("a recovery", () => {
     expect(copy.disks.directories.has(`n1 ${ROWS}`)).toBe(true);
   });
 
+  it("does not let a service start empty on a volume that was imported while it had no replicas", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    await operator.call("scale", { replicas: 0 }, "shop-db");
+    await sim.command((now) => orderImport(now, "shop_data", sim.volume("shop_db").machineId));
+    const db = { replicas: 0, mounts: { "/data": "shop_data" } };
+    await shop.deploy(describeShop(1, undefined, db).slice(0, 1), { forgetData: ["shop_db"] });
+    await sim.skip(HOUR_MS);
+    await pass(3);
+    const { sim: copy } = await recover(shop);
+    const scaling = new SimOperator(copy).call("scale", { replicas: 1 }, "shop-db");
+    await expect(scaling).rejects.toThrow("the volume shop_data has not been restored");
+  });
+
   it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {
     const { shop, sim, pass } = await start();
     sim.disks.isOffSiteDown = true;

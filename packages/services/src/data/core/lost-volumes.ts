@@ -1,5 +1,5 @@
-// Some volumes exist only as backups. A recovery to an earlier time leaves out those that are younger than that time,
-// and a rollback can return to one that has been deleted.
+// Some volumes exist only as backups. A recovery leaves out those that no service has used, and those that are younger
+// than its time. A rollback can return to one that has been deleted.
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit, type VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
@@ -8,8 +8,11 @@ import { listVolumes, nameVolume } from "./volumes.ts";
 
 /** Returns the record of such a volume, unless a service has begun to use its path again. */
 function findUnrestored(view: ServiceView, path: string, isRollback: boolean): VolumeRecord | undefined {
-  if ([...view.fleet.pins()].some(([, { created }]) => created.includes(path))) return undefined;
+  const pins = [...view.fleet.pins()].filter(([, { created }]) => created.includes(path));
   const records = [...view.all("volume").values()].filter((one) => one.path === path);
+  const isUnused = pins.every(([unit]) => unit.endsWith(".volume"));
+  if (pins.length > 0)
+    return isUnused ? records.find(({ isLost, backups }) => isLost && backups.length > 0) : undefined;
   const isDeleted = isRollback && records.every(({ isRemoved }) => isRemoved);
   return records.find(({ isLeftOut, backups }) => (isLeftOut === true || isDeleted) && backups.length > 0);
 }
@@ -29,7 +32,7 @@ export function checkLostVolumes(view: ServiceView, proposal: Proposal, options:
     if (volume === undefined || forgetData.includes(name) || forgetData.includes(path)) continue;
     const word = quoteShellWord(name);
     const command = `fleetctl backup restore ${word}${volume.isLost || volume.isRemoved ? " --machine MACHINE" : ""}`;
-    const reason = volume.isLeftOut ? "has not been restored" : "has been deleted";
+    const reason = volume.isLeftOut || volume.isLost ? "has not been restored" : "has been deleted";
     throw refusal(
       proposal,
       "",
