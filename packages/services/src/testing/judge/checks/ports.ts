@@ -20,6 +20,8 @@ export class PortCheck implements Check {
   /** The ports that each service had when it last served at a rest, and those that deploys have asked for since. */
   readonly #allowed = new Map<string, Set<string>>();
 
+  /** Each version that has run without a port of its file, such as `web 1 8000`. A rollback may return to that state. */
+  readonly #withheld = new Set<string>();
   readonly #model: Model;
 
   constructor(model: Model) {
@@ -67,8 +69,16 @@ export class PortCheck implements Check {
       if (!isServing(now, name)) continue;
       // A port that is open anyway may return to a service that refuses nobody.
       const movable = refusals.some(({ service }) => service === name) ? [] : listeners;
+      this.#noteWithheld(now, name);
       this.#allowed.set(name, new Set([...listOpenPorts(now, name), ...movable.map(({ port }) => String(port))]));
     }
+  }
+
+  #noteWithheld(now: Observation, name: string): void {
+    const version = listReplicas(now, name)[0]?.version;
+    const wanted = this.#model.listFiles(name).flatMap(listWantedPorts);
+    const open = listOpenPorts(now, name);
+    for (const port of wanted) if (!open.includes(port)) this.#withheld.add(`${name} ${version} ${port}`);
   }
 
   #verifyKept({ command, before }: Typed, now: Observation): void {
@@ -78,7 +88,9 @@ export class PortCheck implements Check {
       const version = listReplicas(now, name)[0]?.version;
       const running = this.#model.listFiles(name).filter((file) => file.version === version);
       const files = [...running, ...command.file.filter((file) => file.name === name)];
-      const isWanted = (port: string) => files.every((file) => listWantedPorts(file).includes(port));
+      const isWanted = (port: string) =>
+        !this.#withheld.has(`${name} ${version} ${port}`) &&
+        files.every((file) => listWantedPorts(file).includes(port));
       const open = [...now.services.keys()].flatMap((one) => listOpenPorts(now, one));
       for (const port of listOpenPorts(before, name).filter(isWanted))
         demand(open.includes(port), "port-stays", `${name} has lost port ${port}`);
