@@ -104,7 +104,9 @@ export function explainMisfit(
   const own = releases.filter((release) => readCode(release, service) === code);
   const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
   const witnesses = [...own, ...following];
-  const needed = [own.at(-1), releases.at(-1)].flatMap((release) => listMigrations(view, release, service.name));
+  // A pruned service is missing from the latest release.
+  const latest = releases.findLast(({ services }) => Object.hasOwn(services, service.name));
+  const needed = [own.at(-1), latest].flatMap((release) => listMigrations(view, release, service.name));
   const fits = (migration: ServiceRecord) =>
     witnesses.some((one) => hasPresentForm(releases, one, migration, findSpec));
   const misfit = needed.find((migration) => !fits(migration));

@@ -164,9 +164,16 @@ export class RollbackTargets {
       const isOwn = release.deployment === undefined || Object.hasOwn(release.deployment.services, name);
       const source = isOwn ? release : earlier.findLast((one) => this.#hasStayed(name, one));
       const state = source && readOwn(source.services, name);
-      if (state !== undefined) states.set(name, { ...state, dependsOn: listed.dependsOn });
+      if (state === undefined) continue;
+      states.set(name, { ...state, dependsOn: listed.dependsOn ?? this.#findLastDependencies(name) });
     }
     return states;
+  }
+
+  /** Releases of 0.5.0 list no dependencies. Without them, a service would return without its migrations. */
+  #findLastDependencies(name: string): State["dependsOn"] {
+    const lists = this.#releases.map(({ services }) => readOwn(services, name)?.dependsOn);
+    return lists.findLast((list) => list !== undefined);
   }
 
   /** Reports whether a release lists a service in a state that it has reached, and that no revert has taken back. */
