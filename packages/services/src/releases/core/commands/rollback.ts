@@ -101,9 +101,9 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const ofReplaced = replaced.map((name) => `${name} will be destroyed when the rollback has succeeded`);
   // A service that does not change may still have lists that it did not have then.
   const ofKept = proposals.flatMap(({ name }) => describeAmendments(next.get(name)));
-  const warnings = [
-    ...new Set([...plan.warnings, ...ofKept, ...ofReplaced, ...ofStaying, ...ofPending, ...target.warnings]),
-  ];
+  const ofClosed = proposals.flatMap((proposal) => describeClosedPorts(view, proposal, target));
+  const ofOthers = [...ofReplaced, ...ofStaying, ...ofPending];
+  const warnings = [...new Set([...plan.warnings, ...ofKept, ...ofClosed, ...ofOthers, ...target.warnings])];
   const hasCancelled = target.pending.some(({ name }) => next.get(name).phase !== "deploying");
   const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
   const isUseless = !hasMore && done.length === 0 && !hasChanged;
@@ -169,6 +169,13 @@ function checkWayIn(next: NextState, earlier: Proposal): void {
   const loss = explainLostWayIn(next.view, earlier, next.list());
   if (loss !== undefined)
     throw new ServiceError(`${loss}. Deploy the earlier files instead, or add --force to go on without it`);
+}
+
+/** A port can be open although the earlier files lack it, for example if its move to another service has failed. */
+function describeClosedPorts(view: ServiceView, { name, settings }: Proposal, { label }: Target): string[] {
+  const present = view.listedService(name)?.good?.settings.listeners ?? [];
+  const closed = present.filter(({ port }) => !settings.listeners.some((one) => one.port === port));
+  return closed.map(({ port }) => `${name} will no longer have port ${port}, because ${label} did not ask for it`);
 }
 
 function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean {
