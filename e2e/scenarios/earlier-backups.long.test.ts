@@ -96,7 +96,9 @@ describeEach("the backups of release %s", { timeout: 900_000 }, (release, commit
   });
 
   it("are followed by restore points, which plain restic reads with the same key file", async () => {
-    await on("m1", "fleetctl backup restore shop");
+    // The restore above has given up the later backups, so this one must be named.
+    const last = (await listBackups()).findLast(({ cause }) => cause === "user");
+    await on("m1", `fleetctl backup restore shop --id ${last?.id}`);
     expect(await on("m1", READ)).toBe("schema 2\nrows 3\n");
     const files = await on(
       "m1",
