@@ -23,6 +23,15 @@ function editSavedVolume(sim: SimVolumes, id: string, changes: Partial<VolumeRec
   );
 }
 
+/** Changes the secret while the database cannot be backed up, so its last backup has the earlier value. */
+async function changeSecretUnsaved({ sim, operator }: SimShop): Promise<void> {
+  sim.disks.onTask = ({ task }) => {
+    if (task.type === "backup" && task.volumes.some(({ path }) => path === ROWS)) throw new Error("the disk is full");
+    return 200;
+  };
+  await operator.setSecret("key", "two");
+}
+
 /** Gives the database a new volume and deletes the old one. `atMs` is a time before that. */
 async function upgradeAndDelete() {
   const story = await start();
@@ -99,9 +108,9 @@ describe("a recovery", () => {
   });
 
   it("gives a database the secret that it had when its data was backed up", async () => {
-    const { shop, sim, operator, pass } = await start({});
+    const { shop, sim, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;
-    await operator.setSecret("key", "two");
+    await changeSecretUnsaved(shop);
     await shop.settle();
     await pass(1);
     const { sim: copy, plan } = await recover(shop);
@@ -109,13 +118,27 @@ describe("a recovery", () => {
     expect(copy.view.get("service", "shop-db")?.good?.runtime.secrets).toEqual([{ name: "key", content: first }]);
   });
 
+  it.each([
+    ["a database without a log", {}, []],
+    ["an application with uploads", { ...LOGGED, secrets: [] }, ["key"]],
+  ])("keeps the new secret of %s, because the change is followed by a backup", async (_, db, secrets) => {
+    const { shop, sim, operator, pass } = await start(db);
+    await shop.deploy(describeShop(1, undefined, db).map((one) => (one.name === "web" ? { ...one, secrets } : one)));
+    await pass(2);
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(3);
+    const { sim: copy } = await recover(shop);
+    expect(copy.view.get("secret", "key")?.content).toBe(sim.view.get("secret", "key")?.content);
+  });
+
   it("changes nothing but that secret in the services that use it", async () => {
-    const { shop, sim, operator, pass } = await start({});
+    const { shop, sim, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;
     const client = { name: "report", version: 1, replicas: 1, minReadyMs: 0, secrets: ["key"] };
     // The database keeps its image, so its new version stands for a changed setting.
     await shop.deploy([...describeShop(1, undefined, { version: 2 }), client]);
-    await operator.setSecret("key", "two");
+    await changeSecretUnsaved(shop);
     await shop.settle();
     await pass(1);
     const { sim: copy, plan } = await recover(shop);
@@ -132,7 +155,7 @@ describe("a recovery", () => {
     await operator.call("runBackup", { volumes: ["shop_db"] });
     await pass(2);
     await operator.call("destroyService", {}, "shop-adminer");
-    await operator.setSecret("key", "two");
+    await changeSecretUnsaved(shop);
     await shop.settle();
     await pass(1);
     const { sim: copy, plan } = await recover(shop);
@@ -151,7 +174,7 @@ describe("a recovery", () => {
     await pass(2);
     await operator.call("rollback", { forgetData: ["shop_db17"] }, "shop-db");
     await shop.settle();
-    await operator.setSecret("key", "two");
+    await changeSecretUnsaved(shop);
     await shop.settle();
     await pass(2);
     expect((await recover(shop)).sim.view.get("secret", "key")?.content).toBe(first);
@@ -606,7 +629,7 @@ describe("a recovery takes the newest data", () => {
   it("with the password of the database's backup, although the uploads are newer", async () => {
     const { shop, sim, operator, pass } = await start({});
     const content = sim.view.get("secret", "key")?.content;
-    await operator.setSecret("key", "two");
+    await changeSecretUnsaved(shop);
     await shop.settle();
     await operator.call("runBackup", { volumes: ["shop_uploads"] });
     await pass(3);

@@ -3,8 +3,9 @@
 import { listOpen } from "@keelson/service-records/core";
 import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
+import { readOwn } from "../../core/catalog.ts";
 import { findLastOnServer } from "./backup-plan.ts";
-import { findProject, IN_TRANSIT, readCode } from "./code.ts";
+import { findProject, IN_TRANSIT, listDependents, readCode } from "./code.ts";
 import { addLogs, findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { chooseServer, findLocation, isOnline, listServers } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
@@ -122,7 +123,7 @@ export function groupForTest({ view }: Situation, given: readonly VolumeRecord[]
   );
 }
 
-/** Reports whether the last backup would bring back the wrong thing, because a deploy has changed the code or an operation has replaced the data. */
+/** Reports whether the last backup would bring back the wrong thing, because the code, a secret or the data has been replaced. */
 function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   const { view } = situation;
   const { machineId, failures, scheduledMs, replaced } = volume;
@@ -143,8 +144,23 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   // While it was not in use, another volume may have got the newest restore point, as in an upgrade that was rolled back.
   const hasReturned = code !== undefined && (volume.backups.at(-1)?.atMs ?? Infinity) < scheduledMs;
   const hasOtherCode = code !== undefined && code !== stamp?.code;
-  if (code === IN_TRANSIT || !(isReplaced || lacksRelease || hasReturned || hasOtherCode)) return false;
-  return areUsersReady(situation, volume);
+  const isDue = isReplaced || lacksRelease || hasReturned || hasOtherCode || hasOtherSecrets(situation, volume);
+  return code !== IN_TRANSIT && isDue && areUsersReady(situation, volume);
+}
+
+/** A recovery gives a service the secrets of its backup, so a replaced password would return. A log has the change already. */
+function hasOtherSecrets({ view }: Situation, volume: VolumeRecord): boolean {
+  const earlier = volume.backups.at(-1)?.stamp?.release;
+  const present = readStamp(view, volume).release;
+  if (earlier === undefined || present === undefined || earlier === present) return false;
+  if (findLoggedSet(view, volume) !== undefined) return false;
+  const before = view.get("saved", earlier)?.secrets ?? {};
+  const { services = {}, secrets = {} } = view.get("saved", present) ?? {};
+  const used = listDependents(view, volume).flatMap(({ name }) => readOwn(services, name)?.contents ?? []);
+  const isReplaced = ([name, content]: [string, string]) => ![undefined, content].includes(readOwn(before, name));
+  return Object.entries(secrets)
+    .filter(isReplaced)
+    .some(([, content]) => used.includes(content));
 }
 
 function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
