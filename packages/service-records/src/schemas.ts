@@ -103,6 +103,7 @@ export {
   type Choice,
   type CopyFacts,
   DeployBackup,
+  type Layout,
   MachineReport,
   type OldCopy,
   OperationRecord,

@@ -95,6 +95,18 @@ const OldCopy = CopyFacts.extend({
 export type OldCopy = z.infer<typeof OldCopy>;
 
 /** `services/volume/<id>`. */
+/** Where a unit keeps its data. */
+const Layout = z.object({
+  image: text.optional(),
+  /** The volumes that it writes, each with its mount point if the unit is a container. */
+  volumes: z.array(z.object({ path: text, target: text.optional() })),
+  /** All of its mount points. */
+  targets: texts,
+  /** The volumes that its image declares. */
+  declared: texts,
+});
+export type Layout = z.infer<typeof Layout>;
+
 export const VolumeRecord = z.object({
   id: text,
   path: text,
@@ -158,6 +170,8 @@ export const VolumeRecord = z.object({
   formerUsers: texts.optional(),
   /** The users that have mounted it read-only. */
   readers: texts.optional(),
+  /** The replicas that have last written it, including those of destroyed services. Missing in version 0.6.0. */
+  writers: z.array(z.object({ unit: text, layout: Layout })).optional(),
   isStateDirectory: flag,
   /** Set from an import until a service uses the volume. It is backed up meanwhile. */
   awaitsService: flag,

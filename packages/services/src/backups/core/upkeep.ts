@@ -1,8 +1,11 @@
 // Keeps the records of volumes in step with the pins and the machines, and bounds their number.
 
 import type { ServiceView } from "@keelson/service-records/core";
+import { replicaInfo } from "@keelson/service-records/core";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
+import { findEntry } from "../../core/revisions.ts";
+import { readLayout } from "../../data/core/losses.ts";
 import { isWithin, listStatePaths, listVolumes, overlap } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
@@ -114,6 +117,9 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   const readers = users.filter((unit) => mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit));
   // No pin names a removed volume, but a restore must know where its service is.
   const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
+  const writers = pinned
+    .filter((unit) => !formerUsers.includes(unit))
+    .flatMap((unit) => describeWriter(view, unit, volume) ?? []);
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);
   const isAbandoned = pinned.length === 0 && (volume.isLost === true || !isLeft(machineId));
   return {
@@ -125,6 +131,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     readers: readers.length > 0 ? readers : undefined,
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
+    writers: writers.length > 0 ? writers : undefined,
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
@@ -142,6 +149,17 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
 
 /** Returns undefined if the unit has no file at present. */
 function mountsReadOnly({ fleet }: ServiceView, unit: string, volume: VolumeRecord): boolean | undefined {
+/** A unit without a file keeps what it has last had. */
+function describeWriter(view: ServiceView, unit: string, volume: VolumeRecord) {
+  const options = view.fleet.unit(unit)?.options;
+  if (options === undefined) return volume.writers?.find((one) => one.unit === unit);
+  const service = findService(view, unit);
+  const revision = replicaInfo(options)?.revision;
+  if (service === undefined || service.isOneOff === true || revision === undefined) return undefined;
+  const layout = readLayout({ ...findEntry(service, revision), options }, unit);
+  return layout.volumes.some(({ path }) => isWithin(path, volume.path)) ? { unit, layout } : undefined;
+}
+
   const options = fleet.unit(unit)?.options;
   if (options === undefined) return undefined;
   const mounts = listVolumes(options, unit).filter(({ path }) => overlap(path, volume.path));

@@ -2,12 +2,12 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { requireFeature } from "@keelson/service-records/core";
-import { replicaUnit, ServiceError } from "@keelson/service-records/schemas";
+import { type Layout, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import { instancesOf } from "../../core/units.ts";
-import { explainLoss, type Revision } from "./losses.ts";
+import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
 import { findRivals } from "./writers.ts";
@@ -49,7 +49,9 @@ export function guardData(
     const before = options.current?.get(proposal.name);
     const losses = findLosses(view, proposal, before);
     // A revision that was reverted may have left an unnamed volume that the service has never served from.
-    const inUse = losses.filter((loss) => before === undefined || explainLoss(loss, before, before) === undefined);
+    const inUse = losses.filter(
+      (loss) => before === undefined || explainLoss(loss, readLayout(before, loss.unit), before) === undefined,
+    );
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
     return unpinLosses(view, proposal, losses);
   });
@@ -93,14 +95,31 @@ function findHeld(view: ServiceView, name: string, before: readonly UnitOption[]
 function findLosses(view: ServiceView, proposal: Proposal, before: Revision | undefined): Loss[] {
   const held = findHeld(view, proposal.name, before?.options);
   return held.flatMap((volume) => {
-    const reason = explainLoss(volume, before, proposal);
-    // The name of a destroyed service may be used for something else. Only a new volume in place of an old one is suspect.
+    const layout = before === undefined ? recallLayout(view, volume) : readLayout(before, volume.unit);
+    const reason = explainLoss(volume, layout, proposal);
+    // The name of a destroyed service may be used for another program, unless that has a new volume in place of the old one.
     const isReused =
       before === undefined &&
       unnamedVolumeTarget(volume.path) === undefined &&
+      (layout === undefined || isOtherProgram(layout, proposal)) &&
       listVolumes(proposal.options, volume.unit).every(({ path }) => held.some((one) => one.path === path));
     return reason === undefined || isReused ? [] : { ...volume, reason };
   });
+}
+
+/** Returns how a destroyed service has used a volume, unless it had given that up before. */
+function recallLayout(view: ServiceView, { unit, path, machineId }: StoredVolume): Layout | undefined {
+  const records = [...view.all("volume").values()].filter((one) => one.machineId === machineId && !one.isRemoved);
+  const writers = records.filter((one) => isWithin(path, one.path)).flatMap((one) => one.writers ?? []);
+  const layout = writers.find((one) => one.unit === unit)?.layout;
+  return layout?.volumes.some((one) => one.path === path) ? layout : undefined;
+}
+
+/** Reports whether an image has another name, and expects no data where the earlier one had it. */
+function isOtherProgram(before: Layout, { image, imageConfig }: Proposal): boolean {
+  const dropVersion = (reference: string | undefined) => reference?.replace(/(?::[^:/@]+)?(?:@.*)?$/, "");
+  const isExpected = before.volumes.some(({ target }) => imageConfig?.volumes.some((one) => one === target));
+  return dropVersion(before.image) !== dropVersion(image) && !isExpected;
 }
 
 /** The data of an orphan is safe if one of the remaining services writes to it. A new writer must also find it at the usual path. */
@@ -109,10 +128,11 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
     const isWriter = (name: string, file: readonly UnitOption[] = []) =>
       listVolumes(file, replicaUnit(name, 1)).some(({ path, isWritable }) => isWritable && isWithin(volume.path, path));
+    const layout = before && readLayout(before, volume.unit);
     const reasons = together
       .filter(({ name, options }) => isWriter(name, options))
       .map((heir) =>
-        isWriter(heir.name, current?.get(heir.name)?.options) ? undefined : explainLoss(volume, before, heir),
+        isWriter(heir.name, current?.get(heir.name)?.options) ? undefined : explainLoss(volume, layout, heir),
       );
     return reasons.includes(undefined) ? [] : { ...volume, reason: reasons[0] ?? "would be left behind" };
   });

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { proposalOf } from "../../testing/sim-services.ts";
-import { explainLoss } from "./losses.ts";
+import { explainLoss, readLayout } from "./losses.ts";
 
 const [NAMED, UNNAMED] = ["/var/lib/rkt/volumes/db", "/var/lib/rkt/volumes/.units/web@1/%2Fpg%2Fdata"];
 
@@ -16,16 +16,17 @@ it.each<[string, string, Record<string, string>, Record<string, string>, string[
   ["an unnamed volume that gets a name", UNNAMED, {}, { "/pg/data": "db" }, ["/pg/data"], "hidden by"],
   ["an image that declares another path", UNNAMED, {}, {}, ["/pg"], "no volume at /pg/data"],
 ])("recognizes %s", (_, path, before, after, declared, reason = "nothing is lost") => {
-  const { options } = proposalOf({ version: 1, declared: [], mounts: before });
+  const layout = readLayout(proposalOf({ version: 1, declared: [], mounts: before }), "web@1.service");
   expect(
-    explainLoss({ unit: "web@1.service", path }, { options }, proposalOf({ version: 2, declared, mounts: after })) ??
+    explainLoss({ unit: "web@1.service", path }, layout, proposalOf({ version: 2, declared, mounts: after })) ??
       "nothing is lost",
   ).toContain(reason);
 });
 
 it("recognizes an image that keeps its data elsewhere in the same volume", () => {
   const revise = (declared: string) => proposalOf({ version: 1, declared: [declared], mounts: { "/pg": "db" } });
-  expect(explainLoss({ unit: "web@1.service", path: NAMED }, revise("/pg"), revise("/pg/data"))).toContain(
+  const layout = readLayout(revise("/pg"), "web@1.service");
+  expect(explainLoss({ unit: "web@1.service", path: NAMED }, layout, revise("/pg/data"))).toContain(
     "in /pg/data instead of /pg",
   );
 });

@@ -1,17 +1,28 @@
+import type { Layout } from "@keelson/service-records/schemas";
 import { containerMounts, parseUnitName, unnamedVolumeTarget } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
 import { isWithin, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
 
-export type Revision = Pick<Proposal, "options" | "imageConfig">;
+export type Revision = Pick<Proposal, "options" | "imageConfig"> & Partial<Pick<Proposal, "image">>;
+
+export function readLayout({ options, image, imageConfig }: Revision, unit: string): Layout {
+  const written = listVolumes(options, unit).filter(({ isWritable }) => isWritable);
+  return {
+    image,
+    volumes: written.map(({ path, target }) => ({ path, target })),
+    targets: containerMounts(options, parseUnitName(unit)).map(({ target }) => target),
+    declared: imageConfig?.volumes.slice() ?? [],
+  };
+}
 
 /**
  * Returns why a revision would not find the data in a volume, as the end of a sentence. Returns undefined if it would find the data.
  *
- * @param before the revision that has used the volume so far; undefined for a service that was destroyed
+ * @param before how the volume has been used so far, if that is known
  */
 export function explainLoss(
   { unit, path }: Pick<StoredVolume, "unit" | "path">,
-  before: Revision | undefined,
+  before: Layout | undefined,
   after: Revision,
 ): string | undefined {
   const mounts = containerMounts(after.options, parseUnitName(unit));
@@ -19,9 +30,7 @@ export function explainLoss(
   if (unnamed !== undefined) {
     const mount = mounts.find(({ target }) => target === unnamed);
     if (mount !== undefined) return mount.source === "" ? undefined : `would be hidden by ${mount.source}`;
-    const wasInFile = containerMounts(before?.options ?? [], parseUnitName(unit)).some(
-      ({ target }) => target === unnamed,
-    );
+    const wasInFile = before?.targets.includes(unnamed) === true;
     // If the registry was not asked, the image is assumed to declare the same volumes.
     return (after.imageConfig?.volumes.includes(unnamed) ?? !wasInFile)
       ? undefined
@@ -30,19 +39,17 @@ export function explainLoss(
 
   const uses = listVolumes(after.options, unit).filter((volume) => isWithin(path, volume.path));
   if (uses.length === 0) return "would be left behind";
-  const from = listVolumes(before?.options ?? [], unit).find(
-    (volume) => volume.path === path && volume.isWritable,
-  )?.target;
+  const from = before?.volumes.find((volume) => volume.path === path)?.target;
   const targets = uses.flatMap((use) => (use.target === undefined ? [] : use.target + path.slice(use.path.length)));
   if (from === undefined || targets.length === 0) return undefined;
   const isDeclared = (target: string) => after.imageConfig?.volumes.includes(target) === true;
   if (targets.includes(from)) {
     // As between PostgreSQL 17 and 18: the image would create an empty database next to the old one.
-    const [was, is] = [new Set(before?.imageConfig?.volumes), new Set(after.imageConfig?.volumes)];
+    const [was, is] = [new Set(before?.declared), new Set(after.imageConfig?.volumes)];
     const dropped = [...was.difference(is)].find((one) => overlap(one, from));
     const added = dropped && [...is.difference(was)].find((one) => overlap(one, dropped));
     if (added) return `may not be found, since the image now keeps its data in ${added} instead of ${dropped}`;
-    const known = containerMounts(before?.options ?? [], parseUnitName(unit)).map(({ target }) => target);
+    const known = before?.targets ?? [];
     const cover = listVolumes(after.options, unit).find(
       ({ target = "", path: source }) =>
         isWithin(target, from) && !known.includes(target) && source !== path + target.slice(from.length),
