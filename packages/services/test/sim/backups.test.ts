@@ -212,9 +212,11 @@ it("backs up the database before a new image of an application that needs it, ev
     after,
   });
   await sim.complete(define("web", 1, ["pooler"]), define("pooler", 1, ["db"]), define("other", 1, []));
+  await sim.settle();
+  expect(count("backup")).toBe(2);
   await sim.complete(define("other", 2, []));
-  expect(count("backup")).toBe(0);
-  expect([(await sim.complete(define("web", 2, ["pooler"])))?.phase, count("backup")]).toEqual(["deployed", 2]);
+  expect(count("backup")).toBe(2);
+  expect([(await sim.complete(define("web", 2, ["pooler"])))?.phase, count("backup")]).toEqual(["deployed", 4]);
 });
 
 it("keeps the backup from before a failed migration until a deploy has succeeded", async () => {

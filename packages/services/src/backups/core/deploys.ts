@@ -7,16 +7,16 @@ import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-re
 import { findDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
-import { listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
+import { isWithin, listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { isHolding, listHeld } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
-import { findLocation } from "./machines.ts";
-import { findSchedule, groupForBackup, readSettings } from "./policy.ts";
+import { findLocation, isOnline } from "./machines.ts";
+import { findSchedule, groupForBackup, isBackedUpByDefault, readSettings } from "./policy.ts";
 import { createOperation } from "./queue.ts";
 import { isAwaitingReplay } from "./replay.ts";
 import { type Situation, Transaction } from "./transaction.ts";
-import { formatName, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
+import { formatName, hasData, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
 
 /** Bounds `protectedBackups`. The earliest attempts are kept, because later ones may have backed up damaged data. */
 const PROTECTED_ATTEMPTS_MAX = 10;
@@ -36,7 +36,8 @@ export function planDeployBackup(
   if (kind !== "revision") return old?.backup?.isPending === true ? old.backup : undefined;
   const running = record.history.find(({ revision }) => revision === record.good?.revision);
   const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
-  const hasNewImage = running !== undefined && running.image !== image;
+  // A service that is new, renamed or deployed again after a destroy may find the data of an earlier one.
+  const hasNewImage = running?.image !== image;
   if (!isRun && !hasNewImage)
     return old?.backup?.isPending === true && old.phase === "deploying" ? old.backup : undefined;
   const services = new Set([name]);
@@ -49,10 +50,25 @@ export function planDeployBackup(
     !isLogVolume(volume) &&
     !isAwaitingReplay(view, volume) &&
     findSchedule(view, volume, { isDeploying: true }) !== undefined;
-  const volumes = [...view.all("volume").values()].filter(isAffected).map(({ id }) => id);
+  const newcomers = all
+    .map((change) => change.proposal)
+    .filter((one) => services.has(one.name) && isNewcomer(view, one));
+  const isAtRisk = (volume: VolumeRecord) => isAffected(volume) || newcomers.some((one) => inherits(view, one, volume));
+  const volumes = [...view.all("volume").values()].filter(isAtRisk).map(({ id }) => id);
   if (volumes.length === 0) return undefined;
   const error = explainOutdated(view, "backups");
   return error === undefined ? { volumes, isPending: true } : { volumes, isPending: false, error };
+}
+
+const isNewcomer = (view: ServiceView, { name }: Proposal): boolean => view.get("service", name)?.good === undefined;
+
+/** Reports whether a service is to write and back up a volume that another one has written before. */
+function inherits(view: ServiceView, { name, options, settings }: Proposal, volume: VolumeRecord): boolean {
+  if (volume.writers === undefined || volume.isLost || !hasData(view, volume) || !isOnline(view, volume.machineId))
+    return false;
+  if (isAwaitingReplay(view, volume) || !(settings.backup ?? isBackedUpByDefault(volume))) return false;
+  const mounts = listVolumes(options, replicaUnit(name, 1)).filter(({ path }) => isWithin(path, volume.path));
+  return mounts.some(({ isWritable, path, target = path }) => isWritable && target !== settings.backupLog);
 }
 
 /** Returns the restore that keeps a service stopped, if there is one. */

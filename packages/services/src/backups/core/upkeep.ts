@@ -11,7 +11,7 @@ import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
 import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
-import { listHolding } from "./queue.ts";
+import { listHolding, readPhase } from "./queue.ts";
 import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findService, formatName, isCopyable, isManaged, listPins, listUsers } from "./usage.ts";
@@ -79,7 +79,9 @@ export function addVolume(change: Transaction, volume: VolumeRecord): void {
 /** Updates the records that no operation is using, and deletes the ones of which nothing is left. */
 export function refreshVolumes(situation: Situation, change: Transaction): void {
   const { view } = situation;
-  const busy = listHolding(view).flatMap(({ volumes }) => volumes);
+  // An upload can take hours and does not touch the volume, which may get another service meanwhile.
+  const working = listHolding(view).filter((operation) => readPhase(operation) !== "upload");
+  const busy = working.flatMap(({ volumes }) => volumes);
   const all = [...view.all("volume").values()];
   for (const volume of all.filter(({ id }) => !busy.includes(id))) {
     const isAbsorbed = all.some(
@@ -115,11 +117,11 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     .filter((unit) => (view.fleet.unit(unit) ? !users.includes(unit) : volume.formerUsers?.includes(unit)))
     .sort();
   const readers = users.filter((unit) => mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit));
-  // No pin names a removed volume, but a restore must know where its service is.
-  const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const writers = pinned
     .filter((unit) => !formerUsers.includes(unit))
     .flatMap((unit) => describeWriter(view, unit, volume) ?? []);
+  // No pin names a removed volume, but a restore must know where its service is.
+  const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);
   const isAbandoned = pinned.length === 0 && (volume.isLost === true || !isLeft(machineId));
   return {
@@ -129,9 +131,9 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     isStateDirectory:
       volume.isStateDirectory ?? (users.some((unit) => hasStateDirectory(view, unit, path)) || undefined),
     readers: readers.length > 0 ? readers : undefined,
+    writers: writers.length > 0 ? writers : undefined,
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
-    writers: writers.length > 0 ? writers : undefined,
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
@@ -147,8 +149,6 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   };
 }
 
-/** Returns undefined if the unit has no file at present. */
-function mountsReadOnly({ fleet }: ServiceView, unit: string, volume: VolumeRecord): boolean | undefined {
 /** A unit without a file keeps what it has last had. */
 function describeWriter(view: ServiceView, unit: string, volume: VolumeRecord) {
   const options = view.fleet.unit(unit)?.options;
@@ -160,6 +160,8 @@ function describeWriter(view: ServiceView, unit: string, volume: VolumeRecord) {
   return layout.volumes.some(({ path }) => isWithin(path, volume.path)) ? { unit, layout } : undefined;
 }
 
+/** Returns undefined if the unit has no file at present. */
+function mountsReadOnly({ fleet }: ServiceView, unit: string, volume: VolumeRecord): boolean | undefined {
   const options = fleet.unit(unit)?.options;
   if (options === undefined) return undefined;
   const mounts = listVolumes(options, unit).filter(({ path }) => overlap(path, volume.path));

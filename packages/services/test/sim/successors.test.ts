@@ -1,0 +1,82 @@
+// The data of a service is protected from whatever follows it after a destroy or a rename.
+import { expect, it, onTestFinished } from "vitest";
+import type { FileService } from "../../src/testing/sim-operator.ts";
+import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+
+const DATABASE: FileService = {
+  name: "db",
+  version: 1,
+  image: "registry.test:5000/db:1",
+  replicas: 1,
+  minReadyMs: 0,
+  declared: ["/pg/data"],
+  mounts: { "/pg/data": "shop_db" },
+};
+
+async function start(file: readonly FileService[]) {
+  const shop = await SimShop.start();
+  onTestFinished(() => shop[Symbol.asyncDispose]());
+  const { sim, operator } = shop;
+  await shop.deploy(file);
+  await sim.fleet.run(1_000);
+  return {
+    shop,
+    listCauses: () => sim.volume("shop_db").backups.map(({ cause }) => cause),
+    destroy: async () => {
+      for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+      await shop.settle();
+      await sim.fleet.run(1_000);
+    },
+  };
+}
+
+it.each<[string, Partial<FileService>, string]>([
+  ["no volume", { mounts: {} }, "left behind"],
+  [
+    "no volume, in an image that declares none",
+    { image: "registry.test:5000/db:2", declared: [], mounts: {} },
+    "left behind",
+  ],
+  ["no volume, in a related image", { image: "db-with-maps:1", mounts: {} }, "left behind"],
+  ["another mount point", { mounts: { "/other": "shop_db" } }, "would move from /pg/data to /other"],
+  ["an image that keeps its data elsewhere", { declared: ["/pg"] }, "in /pg instead of /pg/data"],
+])("refuses to bring a destroyed service back with %s", async (_, changes, message) => {
+  const { shop, destroy } = await start([DATABASE]);
+  await destroy();
+  await expect(shop.deploy([{ ...DATABASE, ...changes }])).rejects.toThrow(message);
+  await shop.deploy([{ ...DATABASE, ...changes }], { forgetData: ["shop_db"] });
+  expect(await shop.operator.listRunning("db")).toEqual(["v1"]);
+});
+
+it("lets another program have the name of a destroyed service", async () => {
+  const { shop, destroy } = await start([DATABASE]);
+  await destroy();
+  await shop.deploy([{ ...DATABASE, image: "cache:1", declared: [], mounts: {} }]);
+  expect(await shop.operator.listRunning("db")).toEqual(["v1"]);
+});
+
+it("does not ask again about a volume that was given up before the destroy", async () => {
+  const { shop, destroy } = await start([DATABASE]);
+  const upgraded = { ...DATABASE, version: 2, mounts: { "/pg/data": "shop_db18" } };
+  await shop.deploy([upgraded], { forgetData: ["shop_db"] });
+  await destroy();
+  await shop.deploy([upgraded]);
+  expect(await shop.operator.listRunning("db")).toEqual(["v2"]);
+});
+
+it("backs up the data of a destroyed project before the next migration", async () => {
+  const { shop, destroy, listCauses } = await start(describeShop(1));
+  await destroy();
+  await shop.deploy(describeShop(2, "fail"));
+  expect(listCauses()).toContain("deploy");
+  const backup = shop.sim.volume("shop_db").backups.find(({ cause }) => cause === "deploy");
+  await shop.restore({ volume: "shop_db", backup: backup?.id });
+  expect(shop.schema).toEqual({ version: 1, isDamaged: false });
+});
+
+it("backs up a volume before a renamed service starts on it", async () => {
+  const { shop, listCauses } = await start([DATABASE]);
+  await shop.deploy([{ ...DATABASE, name: "pg", image: "db:2" }], { isPruning: true });
+  expect(listCauses()).toContain("deploy");
+  expect(await shop.operator.listRunning("pg")).toEqual(["v1"]);
+});
