@@ -2,7 +2,7 @@
 import { wantsReplicas } from "../core/progress.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
-import { checkGivenUpVolumes } from "../data/core/given-up.ts";
+import { checkGivenUpVolumes, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
@@ -25,6 +25,7 @@ export function keepDataSafe(next: NextState): void {
   // A user who gives up the newer volume has already confirmed the return to the older one.
   const isConfirmed = consent.isForced === true || (consent.forgetData ?? []).length > 0;
   for (const proposal of isConfirmed ? [] : rolledBack) checkGivenUpVolumes(view, proposal, consent);
+  for (const proposal of consent.isForced ? [] : rolledBack) checkUnpinning(view, proposal, consent);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));

@@ -1,4 +1,4 @@
-// The data of a service is protected from whatever follows it after a destroy or a rename.
+// The data of a service is protected from whatever follows it after a destroy, a rename or a rollback.
 import { expect, it, onTestFinished } from "vitest";
 import type { FileService } from "../../src/testing/sim-operator.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
@@ -40,6 +40,8 @@ it.each<[string, Partial<FileService>, string]>([
   ["no volume, in a related image", { image: "db-with-maps:1", mounts: {} }, "left behind"],
   ["another mount point", { mounts: { "/other": "shop_db" } }, "would move from /pg/data to /other"],
   ["an image that keeps its data elsewhere", { declared: ["/pg"] }, "in /pg instead of /pg/data"],
+  ["another image that does so", { image: "db-with-maps:2", declared: ["/pg"] }, "in /pg instead of /pg/data"],
+  ["an image with an unrelated path", { declared: ["/srv"] }, "in /srv instead of /pg/data"],
 ])("refuses to bring a destroyed service back with %s", async (_, changes, message) => {
   const { shop, destroy } = await start([DATABASE]);
   await destroy();
@@ -79,4 +81,50 @@ it("backs up a volume before a renamed service starts on it", async () => {
   await shop.deploy([{ ...DATABASE, name: "pg", image: "db:2" }], { isPruning: true });
   expect(listCauses()).toContain("deploy");
   expect(await shop.operator.listRunning("pg")).toEqual(["v1"]);
+});
+
+it.each(["--prune", "a destroy"])("checks a service that is renamed with %s", async (way) => {
+  const { shop, destroy } = await start([DATABASE]);
+  const { machineId } = shop.sim.volume("shop_db");
+  const other = shop.sim.fleet.machines.find(({ id }) => id !== machineId)?.id;
+  if (way === "a destroy") await destroy();
+  const rename = (changes: Partial<FileService>) =>
+    shop.deploy([{ ...DATABASE, name: "pg", ...changes }], { isPruning: true });
+  await expect(rename({ text: `[X-Fleet]\nMachineID=${other}` })).rejects.toThrow("asks for another machine");
+  await expect(rename({ declared: ["/pg"] })).rejects.toThrow("in /pg instead of /pg/data");
+  await rename({ text: `[X-Fleet]\nMachineID=${machineId}` });
+  expect(await shop.operator.listRunning("pg")).toEqual(["v1"]);
+});
+
+it("refuses a rollback to a service whose volume has been deleted", async () => {
+  const { shop } = await start([DATABASE]);
+  const successor = { ...DATABASE, name: "pg", mounts: { "/pg/data": "shop_new" } };
+  await shop.deploy([successor], { isPruning: true, forgetData: ["shop_db"] });
+  await shop.operator.call("removeVolume", { volume: "shop_db", scope: "everything" });
+  await shop.settle();
+  await expect(shop.operator.call("rollbackProject", {}, "shop")).rejects.toThrow("shop_db, which no longer exists");
+});
+
+it("refuses a rollback to a volume that was given up, although another service still mounts it", async () => {
+  const sidecar = { ...DATABASE, name: "dumps" };
+  const { shop } = await start([DATABASE, sidecar]);
+  await shop.deploy([{ ...DATABASE, version: 2, declared: [], mounts: {} }, sidecar], { forgetData: ["shop_db"] });
+  await expect(shop.operator.call("rollbackProject", {}, "shop")).rejects.toThrow("which you have given up");
+});
+
+it("brings back a pruned service that shares its volume with one that has stayed", async () => {
+  const { shop } = await start([DATABASE, { ...DATABASE, name: "dumps" }]);
+  await shop.deploy([DATABASE], { isPruning: true });
+  await shop.operator.call("rollbackProject", {}, "shop");
+  await shop.settle();
+  expect(await shop.operator.listRunning("dumps")).toEqual(["v1"]);
+});
+
+it("returns to Pin=false only with --force", async () => {
+  const { shop } = await start([{ ...DATABASE, text: "[X-Fleet]\nPin=false" }]);
+  await shop.deploy([{ ...DATABASE, version: 2 }]);
+  await expect(shop.operator.call("rollbackProject", {}, "shop")).rejects.toThrow("has Pin=false");
+  await shop.operator.call("rollbackProject", { isForced: true }, "shop");
+  await shop.settle();
+  expect(await shop.operator.listRunning("db")).toEqual(["v1"]);
 });

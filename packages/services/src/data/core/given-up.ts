@@ -1,22 +1,66 @@
 // A rollback can return a service to a volume that the user has given up. The project has kept its data elsewhere since
 // then, perhaps in another service or outside the cluster, and the earlier code would miss all of that.
 import type { ServiceView } from "@keelson/service-records/core";
-import { replicaUnit, ServiceError } from "@keelson/service-records/schemas";
-import type { Proposal } from "../../core/proposal.ts";
+import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
+import { type Proposal, requirementsOf } from "../../core/proposal.ts";
 import type { DataOptions } from "./guard.ts";
-import { listStoredVolumes, listVolumes, nameVolume, overlap } from "./volumes.ts";
+import { listStoredVolumes, listVolumes, NAMED, nameVolume, overlap, type Volume } from "./volumes.ts";
 
-/** Refuses to start a service on its earlier data if nothing uses that now. @throws ServiceError */
-export function checkGivenUpVolumes(view: ServiceView, { name, options }: Proposal, { current }: DataOptions): void {
-  const ofUnits = Array.from(view.fleet.units()).flatMap(({ requirements }) => requirements.volumes ?? []);
+/** Refuses to start a service on its earlier data if that is outdated or deleted. @throws ServiceError */
+export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, options: DataOptions): void {
+  const { name } = proposal;
+  const unit = replicaUnit(name, 1);
+  const stored = listStoredVolumes(view, name).map(({ path }) => path);
+  const pinning = requirementsOf(proposal).volumes ?? [];
+  const pinned = [...view.fleet.pins()].flatMap(([, { volumes }]) => volumes);
+  for (const volume of listVolumes(proposal.options, unit)) {
+    const { path } = volume;
+    if (isCurrent(view, name, volume, options)) continue;
+    if (stored.includes(path))
+      throw new ServiceError(
+        `${name} would return to the volume ${nameVolume({ unit, path })}, which you have given up. It lacks everything that was written elsewhere since then. To go on with that old data, add --force`,
+      );
+    if (path.startsWith(NAMED) && pinning.includes(path) && !pinned.some((one) => overlap(one, path)))
+      throw new ServiceError(
+        `${name} would return to the volume ${nameVolume({ unit, path })}, which no longer exists. To start with an empty one, add --force`,
+      );
+  }
+}
+
+/** Reports whether a volume that a service gets in a rollback has the present data. */
+function isCurrent(view: ServiceView, service: string, { path, isWritable }: Volume, options: DataOptions): boolean {
+  const { orphans = [], together = [] } = options;
+  const users = listPresentUsers(view, path, options);
+  // A reader and a pruned service rely on the others.
+  if (!isWritable || view.listedService(service) === undefined) return users.length > 0;
+  // A service that has given the volume up has written elsewhere, even if a backup job still mounts it.
+  const isHandingBack = (user: string) => {
+    const earlier = together.find(({ name }) => name === user);
+    return earlier === undefined ? orphans.includes(user) : !mounts(user, earlier.options, path);
+  };
+  return users.some((user) => user === service || isHandingBack(user));
+}
+
+const mounts = (service: string, options: Proposal["options"], volume: string): boolean =>
+  listVolumes(options, replicaUnit(service, 1)).some(({ path }) => overlap(path, volume));
+
+function listPresentUsers(view: ServiceView, path: string, { current }: DataOptions): string[] {
+  const units = Array.from(view.fleet.units()).filter(({ requirements }) =>
+    requirements.volumes?.some((one) => overlap(one, path)),
+  );
   // A stopped service has no units.
-  const ofFiles = [...(current ?? [])].flatMap(([service, file]) => listVolumes(file.options, replicaUnit(service, 1)));
-  const used = [...ofUnits, ...ofFiles.map(({ path }) => path)];
-  const wanted = listVolumes(options, replicaUnit(name, 1)).map(({ path }) => path);
-  const isGivenUp = (path: string) => wanted.includes(path) && !used.some((one) => overlap(one, path));
-  const volume = listStoredVolumes(view, name).find(({ path }) => isGivenUp(path));
-  if (volume !== undefined)
+  const files = [...(current ?? [])].filter(([service, { options }]) => mounts(service, options, path));
+  return [...units.map(({ name }) => parseReplicaUnit(name)?.service ?? name), ...files.map(([service]) => service)];
+}
+
+/** Refuses a return to `Pin=false`, because the service would leave its data at the next move. @throws ServiceError */
+export function checkUnpinning(view: ServiceView, proposal: Proposal, { current }: DataOptions): void {
+  const { name } = proposal;
+  const present = current?.get(name);
+  if (present === undefined || requirementsOf(proposal).isPinned !== false) return;
+  if (requirementsOf({ ...proposal, options: present.options }).isPinned === false) return;
+  if (listStoredVolumes(view, name).length > 0)
     throw new ServiceError(
-      `${name} would return to the volume ${nameVolume(volume)}, which you have given up. It lacks everything that was written elsewhere since then. To go on with that old data, add --force`,
+      `the earlier version of ${name} has Pin=false, so its data would have no backups, and would stay behind when it moves. Deploy that version without this setting, or add --force`,
     );
 }

@@ -1,10 +1,11 @@
 // The one place where services keep the invariant: no command deletes, hides or abandons data unless the user has named that data.
 
+import type { Pin } from "@keelson/fleet";
 import type { ServiceView } from "@keelson/service-records/core";
 import { requireFeature } from "@keelson/service-records/core";
-import { type Layout, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
+import { type Layout, parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
-import { type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import { parseRequirements, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
@@ -23,8 +24,10 @@ export interface DataOptions {
   /** The wanted revisions, by service. */
   readonly current?: ReadonlyMap<string, Revision>;
   /** All services of the command, which may take several transactions. */
-  readonly together?: readonly Pick<Proposal, "name" | "options" | "imageConfig">[];
+  readonly together?: readonly Heir[];
 }
+
+type Heir = Pick<Proposal, "name" | "options" | "imageConfig">;
 
 interface Loss extends StoredVolume {
   readonly reason: string;
@@ -53,6 +56,8 @@ export function guardData(
       (loss) => before === undefined || explainLoss(loss, readLayout(before, loss.unit), before) === undefined,
     );
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
+    const inherited = findUnconfirmed(findInheritedLosses(view, proposal));
+    problems.push(...inherited.map((loss) => refusal(proposal, "", describe(view, loss)).message));
     return unpinLosses(view, proposal, losses);
   });
   for (const orphan of isPruning ? orphans : [])
@@ -102,6 +107,7 @@ function findLosses(view: ServiceView, proposal: Proposal, before: Revision | un
       before === undefined &&
       unnamedVolumeTarget(volume.path) === undefined &&
       (layout === undefined || isOtherProgram(layout, proposal)) &&
+      !writes(proposal, volume.path) &&
       listVolumes(proposal.options, volume.unit).every(({ path }) => held.some((one) => one.path === path));
     return reason === undefined || isReused ? [] : { ...volume, reason };
   });
@@ -122,19 +128,47 @@ function isOtherProgram(before: Layout, { image, imageConfig }: Proposal): boole
   return dropVersion(before.image) !== dropVersion(image) && !isExpected;
 }
 
-/** The data of an orphan is safe if one of the remaining services writes to it. A new writer must also find it at the usual path. */
+const writes = ({ name, options }: Pick<Proposal, "name" | "options">, volume: string): boolean =>
+  listVolumes(options, replicaUnit(name, 1)).some(({ path, isWritable }) => isWritable && isWithin(volume, path));
+
+/** A service that takes over a volume must run on its machine, and find the data at the usual path. */
+function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout | undefined, heir: Heir) {
+  const { machineId = "" } = parseRequirements(heir.options, parseUnitName(replicaUnit(heir.name, 1))).requirements;
+  const isThere = (pin: Pin) => pin.machineId.startsWith(machineId) && pin.created.includes(volume.path);
+  const canReach = volume.machineId.startsWith(machineId) || [...view.fleet.pins()].some(([, pin]) => isThere(pin));
+  return canReach
+    ? explainLoss(volume, layout, heir)
+    : `would be left behind, since ${heir.name} asks for another machine`;
+}
+
+/** The data of an orphan is safe if one of the remaining services writes to it. */
 function findOrphanLosses(view: ServiceView, orphan: string, { current, together = [] }: DataOptions): Loss[] {
   const before = current?.get(orphan);
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
-    const isWriter = (name: string, file: readonly UnitOption[] = []) =>
-      listVolumes(file, replicaUnit(name, 1)).some(({ path, isWritable }) => isWritable && isWithin(volume.path, path));
     const layout = before && readLayout(before, volume.unit);
+    const hasWritten = ({ name }: Heir) => writes({ name, options: current?.get(name)?.options ?? [] }, volume.path);
     const reasons = together
-      .filter(({ name, options }) => isWriter(name, options))
-      .map((heir) =>
-        isWriter(heir.name, current?.get(heir.name)?.options) ? undefined : explainLoss(volume, layout, heir),
-      );
+      .filter((heir) => writes(heir, volume.path))
+      .map((heir) => (hasWritten(heir) ? undefined : explainHeirLoss(view, volume, layout, heir)));
     return reasons.includes(undefined) ? [] : { ...volume, reason: reasons[0] ?? "would be left behind" };
+  });
+}
+
+/** A new service on a volume whose writers have all been destroyed is their heir, as in a rename without `--prune`. */
+function findInheritedLosses(view: ServiceView, proposal: Proposal): Loss[] {
+  if (view.get("service", proposal.name) !== undefined || listStoredVolumes(view, proposal.name).length > 0) return [];
+  const isDestroyed = (unit: string) => {
+    const record = view.get("service", parseReplicaUnit(unit)?.service ?? "");
+    return record === undefined || record.phase === "destroying";
+  };
+  return [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
+    if (isRemoved || !writes(proposal, path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];
+    const reasons = writers.map(({ unit, layout }) =>
+      explainHeirLoss(view, { unit, path, machineId }, layout, proposal),
+    );
+    const [reason] = reasons;
+    const unit = replicaUnit(proposal.name, 1);
+    return reason === undefined || reasons.includes(undefined) ? [] : { unit, path, machineId, reason };
   });
 }
 

@@ -1,7 +1,7 @@
-import type { Layout } from "@keelson/service-records/schemas";
+import { type Layout, parseReplicaUnit } from "@keelson/service-records/schemas";
 import { containerMounts, parseUnitName, unnamedVolumeTarget } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
-import { isWithin, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
+import { isWithin, listUnnamedTargets, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
 
 export type Revision = Pick<Proposal, "options" | "imageConfig"> & Partial<Pick<Proposal, "image">>;
 
@@ -47,7 +47,8 @@ export function explainLoss(
     // As between PostgreSQL 17 and 18: the image would create an empty database next to the old one.
     const [was, is] = [new Set(before?.declared), new Set(after.imageConfig?.volumes)];
     const dropped = [...was.difference(is)].find((one) => overlap(one, from));
-    const added = dropped && [...is.difference(was)].find((one) => overlap(one, dropped));
+    const unmounted = listUnnamedTargets({ ...after, name: parseReplicaUnit(unit)?.service ?? unit });
+    const added = dropped && [...is.difference(was)].find((one) => overlap(one, dropped) || unmounted.includes(one));
     if (added) return `may not be found, since the image now keeps its data in ${added} instead of ${dropped}`;
     const known = before?.targets ?? [];
     const cover = listVolumes(after.options, unit).find(
