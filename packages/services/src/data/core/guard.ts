@@ -1,6 +1,5 @@
 // The one place where services keep the invariant: no command deletes, hides or abandons data unless the user has named that data.
 
-import type { Pin } from "@keelson/fleet";
 import type { ServiceView } from "@keelson/service-records/core";
 import { requireFeature } from "@keelson/service-records/core";
 import { type Layout, parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
@@ -134,8 +133,8 @@ const writes = ({ name, options }: Pick<Proposal, "name" | "options">, volume: s
 /** A service that takes over a volume must run on its machine, and find the data at the usual path. */
 function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout | undefined, heir: Heir) {
   const { machineId = "" } = parseRequirements(heir.options, parseUnitName(replicaUnit(heir.name, 1))).requirements;
-  const isThere = (pin: Pin) => pin.machineId.startsWith(machineId) && pin.created.includes(volume.path);
-  const canReach = volume.machineId.startsWith(machineId) || [...view.fleet.pins()].some(([, pin]) => isThere(pin));
+  const holders = [...view.fleet.pins()].flatMap(([, pin]) => (pin.created.includes(volume.path) ? pin.machineId : []));
+  const canReach = [volume.machineId, ...holders].some((id) => id.startsWith(machineId));
   return canReach
     ? explainLoss(volume, layout, heir)
     : `would be left behind, since ${heir.name} asks for another machine`;
