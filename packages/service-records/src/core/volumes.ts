@@ -131,6 +131,8 @@ export const VolumeRecord = z.object({
   servers: texts,
   /** When its scheduled backups were turned on. */
   scheduledMs: number.optional(),
+  /** When it was first seen in use without scheduled backups. Missing in version 0.6.0. */
+  unscheduledMs: number.optional(),
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
   /** When the last check of its off-site copies began. */

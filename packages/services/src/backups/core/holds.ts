@@ -48,7 +48,9 @@ export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean 
     const { cause, release = "", choices } = restore;
     // A volume that was deleted and created again gets the backup of its predecessor.
     const isChosen = choices.some((one) => one.volume === volume.id && one.from !== undefined);
-    const isLater = !isChosen && view.get("saved", release)?.volumes[volume.id] === undefined;
+    // A release does not list a volume whose backups were turned on later, either.
+    const wasInUse = (volume.unscheduledMs ?? Infinity) <= restore.atMs;
+    const isLater = !isChosen && !wasInUse && view.get("saved", release)?.volumes[volume.id] === undefined;
     return cause === "recovery" && isLater && users.every((name) => listReturning(restore).includes(name));
   });
 }

@@ -14,7 +14,7 @@ import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
 import { listHolding, readPhase } from "./queue.ts";
 import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { findService, formatName, isCopyable, isManaged, listPins, listUsers } from "./usage.ts";
+import { findService, formatName, isCopyable, isCreated, isManaged, listPins, listUsers } from "./usage.ts";
 
 const BATCH_MAX = 20;
 const ENDED_KEPT = 50;
@@ -124,6 +124,8 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);
   const isAbandoned = pinned.length === 0 && (volume.isLost === true || !isLeft(machineId));
+  const schedule = findSchedule(view, volume);
+  const isUnsaved = schedule === undefined && users.length > 0 && !volume.isLost && isCreated(view, volume);
   return {
     ...volume,
     machineName: view.fleet.machine(machineId) === undefined ? volume.machineName : view.nameOf(machineId),
@@ -134,7 +136,8 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     writers: writers.length > 0 ? writers : undefined,
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
-    scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),
+    scheduledMs: schedule && (volume.scheduledMs ?? nowMs),
+    unscheduledMs: volume.unscheduledMs ?? (isUnsaved ? nowMs : undefined),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
     oldCopies: volume.oldCopies.filter((copy) => isLeft(copy.machineId)),
