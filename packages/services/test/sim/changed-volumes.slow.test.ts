@@ -37,6 +37,53 @@ it.each(["shop_db", "shop_log"])("replays the log of a destroyed database after 
   expect([sim.volume("shop_db").isRemoved, sim.volume("shop_log").isRemoved]).toEqual([undefined, undefined]);
 });
 
+describe("a volume whose backups were turned on later", () => {
+  async function turnOnLater() {
+    const shop = await SimShop.start();
+    onTestFinished(() => shop[Symbol.asyncDispose]());
+    const { sim } = shop;
+    const withBackup = (version: number, backup: boolean) =>
+      describeShop(version).map((one) => (one.name === "web" ? { ...one, backup } : one));
+    await shop.deploy(withBackup(1, false));
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    const atMs = sim.situation.nowMs;
+    await sim.skip(MINUTE_MS);
+    await shop.deploy(withBackup(2, true));
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    return { shop, sim, atMs };
+  }
+
+  it("keeps its service down in a recovery to the time before", async () => {
+    const { sim, atMs } = await turnOnLater();
+    const copy = await recoverElsewhere(sim, () => {}, { atMs });
+    await using recovered = copy.sim;
+    await recovered.fleet.run(5 * MINUTE_MS);
+    expect([await copy.user.listRunning("db"), await copy.user.listRunning("web")]).toEqual([["v1"], []]);
+    await copy.user.call("restoreBackup", { volume: "shop_uploads", machineId: recovered.volume("shop_db").machineId });
+    await recovered.fleet.run(5 * MINUTE_MS);
+    expect(await copy.user.listRunning("web")).toEqual(["v1"]);
+  });
+
+  it.each(["restore", "rollback"])("still has backups after a %s", async (command) => {
+    const { shop, sim, atMs } = await turnOnLater();
+    if (command === "restore") await shop.restore({ atMs });
+    else await shop.operator.call("rollbackProject", {}, "shop");
+    await shop.settle();
+    await sim.skip(MINUTE_MS);
+    expect(await shop.operator.listRunning("web")).toEqual(["v1"]);
+    expect(sim.volume("shop_uploads").scheduledMs).toBeDefined();
+  });
+});
+
+it("warns if a rollback ends the backups of a log", async () => {
+  const { shop, operator } = await start({ mounts: LOGGED.mounts });
+  await shop.deploy(describeShop(1, undefined, LOGGED));
+  const { warnings } = await operator.call("rollbackProject", {}, "shop");
+  expect(warnings).toContainEqual(expect.stringContaining("shop-db had no BackupLog= then"));
+});
+
 it("replaces the backups on a dead server, if the cluster has no off-site location", async () => {
   await using shop = await SimShop.start({});
   const { sim, operator } = shop;

@@ -99,7 +99,8 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const lastRun = findPutAside(view, service);
   const { settings: present, amendments } = lastRun ?? (good.release === wanted.release ? wanted : good);
   const others = listHostRules(view.listedServices()).filter((rule) => rule.service !== name);
-  const moved = { ...moveToHosts(earlier.settings, present, others), replicas: wanted.settings.replicas };
+  const backup = chooseBackup(earlier.settings.backup, present.backup);
+  const moved = { ...moveToHosts(earlier.settings, present, others), replicas: wanted.settings.replicas, backup };
   // The schema puts the fields into the order in which settings are compared.
   const settings = Settings.parse(keepSpelling(name, moved, present, others));
   const hosts =
@@ -116,6 +117,21 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;
   const noted = { ...(earlier.amendments ?? NO_AMENDMENTS), hosts, closed, copied, yielded };
   return { ...earlier, settings, amendments: isAmended ? noted : undefined };
+}
+
+/** Only a deploy turns backups off. Without a setting, named volumes have backups and paths of the host do not. */
+function chooseBackup(earlier: Settings["backup"], present: Settings["backup"]): Settings["backup"] {
+  if (present !== undefined && present !== false) return present;
+  return earlier === false ? present : earlier;
+}
+
+/** Earlier code may be unable to write a log, so `BackupLog=` cannot stay as `Backup=` does. Returns the warning about that. */
+export function describeEndOfLog(view: ServiceView, { name, settings }: Pick<Proposal, "name" | "settings">): string[] {
+  const present = view.listedService(name)?.good?.settings.backupLog;
+  if (present === undefined || settings.backupLog !== undefined) return [];
+  return [
+    `${name} had no BackupLog= then, so a disaster will lose everything since its last backup until you deploy that setting again`,
+  ];
 }
 
 /** Returns the lists with which code has last run. An untried deploy has lifted them only for its own code. */

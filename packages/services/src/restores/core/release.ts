@@ -16,7 +16,7 @@ import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
-import { keepPlace } from "../../releases/core/today.ts";
+import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 
@@ -128,7 +128,8 @@ export function checkRelease(
   const lostPorts = files.saved.flatMap((one) => explainLostWayIn(view, one, [...untouched, ...records]) ?? []);
   if (lostPorts.length > 0 && !isForced)
     throw new ServiceError(`${lostPorts[0]}. Add --force, and deploy the earlier files afterwards`);
-  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss]), ...lostPorts];
+  const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
+  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss]), ...lostPorts, ...endedLogs];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */

@@ -35,7 +35,7 @@ import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { RollbackTargets, type Target } from "../rollback-target.ts";
 import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
-import { adaptToToday } from "../today.ts";
+import { adaptToToday, describeEndOfLog } from "../today.ts";
 import { explainLostWayIn } from "../way-in.ts";
 
 export interface RollbackOptions extends Circumstances, Pick<Consent, "forgetData" | "isForced"> {
@@ -102,8 +102,9 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   // A service that does not change may still have lists that it did not have then.
   const ofKept = proposals.flatMap(({ name }) => describeAmendments(next.get(name)));
   const ofClosed = proposals.flatMap((proposal) => describeClosedPorts(view, proposal, target));
+  const ofLogs = proposals.flatMap((proposal) => describeEndOfLog(view, proposal));
   const ofOthers = [...ofReplaced, ...ofStaying, ...ofPending];
-  const warnings = [...new Set([...plan.warnings, ...ofKept, ...ofClosed, ...ofOthers, ...target.warnings])];
+  const warnings = [...new Set([...plan.warnings, ...ofKept, ...ofClosed, ...ofLogs, ...ofOthers, ...target.warnings])];
   const hasCancelled = target.pending.some(({ name }) => next.get(name).phase !== "deploying");
   const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
   const isUseless = !hasMore && done.length === 0 && !hasChanged;
@@ -186,7 +187,8 @@ function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean 
 
 /** A rollback that changes nothing must not look like one that has helped. */
 function refuseUseless(cause: string, { subject }: Target, warnings: readonly string[]): ServiceError {
-  const reasons = warnings.length > 0 ? warnings : ["it differs only in host names, and those stay"];
+  const reasons =
+    warnings.length > 0 ? warnings : ["it differs only in what a rollback leaves alone, such as host names"];
   const remedy = `To undo that, deploy the earlier files. To go further back, add a number from fleetctl history ${subject}`;
   return new ServiceError([`a ${cause} would change nothing:`, ...reasons, remedy].join("\n  "));
 }
