@@ -762,7 +762,10 @@ describe("a recovery takes the newest backup of a database", () => {
     await shop.deploy([store("db"), other]);
     await sim.skip(HOUR_MS);
     await sim.skip(MINUTE_MS);
-    const { id } = sim.volume(`shop_${other.name}`);
+    const { id } = sim.volume(other.mounts?.["/data"]);
+    // Once the new version has crashed, the old one is unhealthy too.
+    if (change.behaviour === "fail")
+      sim.onProbe = (unit) => (unit.startsWith(`shop-${other.name}`) ? "500" : undefined);
     const isUpdated = () => sim.view.get("service", `shop-${other.name}`)?.good?.revision === 2;
     sim.disks.onTask = ({ task }) => {
       if (isUpdated() && task.type === "backup" && task.volumes.some((one) => one.id === id))
@@ -778,6 +781,18 @@ describe("a recovery takes the newest backup of a database", () => {
 
   it("while the deploy of a client with a volume is paused", async () => {
     const { backup, plan } = await recoverAfter(store("worker", { after: ["db"] }), { behaviour: "unready" });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the revert of a client with a volume has failed", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { after: ["db"] }), { behaviour: "fail" });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the deploy of another writer is paused", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { mounts: { "/data": "shop_db" } }), {
+      behaviour: "unready",
+    });
     expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
   });
 

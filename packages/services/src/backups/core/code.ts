@@ -6,7 +6,7 @@ import type { SavedRelease, ServiceRecord, Spec, VolumeRecord } from "@keelson/s
 import type { UnitName } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
 import { listStoredReleases, readOwn } from "../../core/catalog.ts";
-import { findRunningSpec, isWaitingForData } from "../../core/progress.ts";
+import { findRunningSpec, isWaitingForData, wantsReplicas } from "../../core/progress.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
 import { isWithin, listVolumes } from "../../data/core/volumes.ts";
@@ -119,12 +119,19 @@ function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, record
   return restore.heldServices?.includes(name) === true || (replaced?.atMs ?? 0) >= restore.createdMs;
 }
 
+/** A deploy can stay paused or failed for days, while another service goes on writing the volume with its earlier code. */
+function isStuckBeside(view: ServiceView, volume: VolumeRecord, record: ServiceRecord): boolean {
+  const isStuck = isWaitingForData(record) || (record.phase === "failed" && !isMigration(record.wanted));
+  if (!isStuck) return false;
+  const owners = listOwners(view, volume);
+  const isServing = (one: ServiceRecord) =>
+    ["deployed", "reverted"].includes(one.phase) && one.wanted.runtime.isJob !== true && wantsReplicas(one);
+  return !owners.includes(record) || (!isMigration(record.wanted) && owners.some(isServing));
+}
+
 /** Like `hashCode`, but returns `IN_TRANSIT` while a deploy or a restore replaces that code. */
 export function readCode(view: ServiceView, volume: VolumeRecord): string | undefined {
-  // The deploy of a client can stay paused for days, while the earlier release goes on running on this volume.
-  const isPausedClient = (record: ServiceRecord) =>
-    isWaitingForData(record) && !listOwners(view, volume).includes(record);
   const isMixed = (record: ServiceRecord) =>
-    (isChanging(view, record) && !isPausedClient(record)) || isAwaitingRelease(view, volume, record);
+    (isChanging(view, record) && !isStuckBeside(view, volume, record)) || isAwaitingRelease(view, volume, record);
   return listDependents(view, volume).some(isMixed) ? IN_TRANSIT : hashCode(view, volume);
 }
