@@ -1,11 +1,14 @@
 // The rule: no data is left behind, or gets a second writer.
 import { wantsReplicas } from "../core/progress.ts";
+import { type Proposal, refusal } from "../core/proposal.ts";
+import { isMigration } from "../core/revisions.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
 import { checkGivenUpVolumes, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
+import { findRivals } from "../data/core/writers.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
@@ -26,12 +29,28 @@ export function keepDataSafe(next: NextState): void {
   const isConfirmed = consent.isForced === true || (consent.forgetData ?? []).length > 0;
   for (const proposal of isConfirmed ? [] : rolledBack) checkGivenUpVolumes(view, proposal, consent);
   for (const proposal of consent.isForced ? [] : rolledBack) checkUnpinning(view, proposal, consent);
+  for (const proposal of next.author === "deploy" ? proposals : []) checkHandover(next, proposal, guarded.displaced);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
   const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
   const updates = [...pins, ...noteFormerUsers(view, changes)];
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
+}
+
+/** An orphan stops at once if a service takes its volume. A failed migration would then leave neither running. @throws ServiceError */
+function checkHandover(next: NextState, heir: Proposal, displaced: readonly string[]): void {
+  const { view } = next;
+  const { after, mayRevert } = next.get(heir.name);
+  const migration = after.map((name) => next.find(name)).find((one) => one !== undefined && isMigration(one.wanted));
+  if (migration === undefined || !mayRevert || displaced.length === 0) return;
+  const orphan = findRivals(view, heir).find(({ name, isIdle }) => displaced.includes(name) && !isIdle);
+  if (orphan !== undefined)
+    throw refusal(
+      heir,
+      "",
+      `${orphan.name} must stop to hand over its volume, so nothing would serve if the migration ${migration.name} fails. Deploy the rename and the migration one after the other, or add --no-revert to accept the risk`,
+    );
 }
 
 /** A service may have got its volumes while it had no replicas. A restore brings its own data. */
