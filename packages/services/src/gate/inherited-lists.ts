@@ -1,7 +1,7 @@
 // A path can inherit its lists from another service. It gets copies of them before a change of that service lifts them.
 
-import { type Access, findGuard, type HostRule, resolveAccess } from "@keelson/proxy/core";
-import { type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
+import { type Access, findGuard, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { addYielded, amendBoth } from "./amendments.ts";
@@ -23,10 +23,27 @@ export function keepOthersRestricted(next: NextState, before: Ingress): void {
   const all = listWantedRules(next.list());
   for (const orphan of orphans) keepInheritedLists(next, orphan, before, all);
   const final = all.filter(({ service }) => !orphans.some(({ name }) => name === service));
+  for (const rule of orphans.length === 0 ? [] : final) checkOrphanAbove(next, rule, before, { all, final });
   const isWidened = (rule: HostRule) => exceeds(resolveAccess(final, rule), resolveAccess(before.wanted, rule));
   const widened = final.filter((rule) => isLeftOut(next, rule.service) && isWidened(rule));
   for (const name of new Set(widened.map(({ service }) => service)))
     keepInheritedLists(next, next.get(name), before, final);
+}
+
+/** A path would inherit from an orphan until that is pruned, and for good if the deploy fails. @throws ServiceError */
+function checkOrphanAbove(
+  next: NextState,
+  rule: HostRule,
+  { inForce }: Ingress,
+  after: Record<"all" | "final", HostRule[]>,
+): void {
+  const access = resolveAccess(after.all, rule);
+  if (isLeftOut(next, rule.service) || !exceeds(access, resolveAccess(after.final, rule))) return;
+  if (findOwner(inForce, rule)?.service === rule.service && !exceeds(access, resolveAccess(inForce, rule))) return;
+  const orphan = listEnclosing(after.all, rule).find((one) => !after.final.includes(one))?.service;
+  throw new ServiceError(
+    `${rule.service} would admit too many visitors at ${formatPlace(rule)}, because that inherits from ${orphan} until --prune has destroyed it. Give the path its own lists, or destroy ${orphan} first`,
+  );
 }
 
 function keepInheritedLists(next: NextState, record: ServiceRecord, before: Ingress, after: readonly HostRule[]): void {

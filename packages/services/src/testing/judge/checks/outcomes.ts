@@ -87,6 +87,11 @@ export class OutcomeCheck implements Check {
     const claims = [...file.flatMap(listClaims), ...others.flatMap(([, status]) => listEndpoints(status))];
     if (new Set(claims).size < claims.length) return false;
     if (doomed.some((name) => this.#model.listFiles(name).some(hasData))) return false;
+    // A path inherits from a service above it until that is pruned.
+    const above = [...before.services].flatMap(([name, status]) =>
+      doomed.includes(name) ? listEndpoints(status) : [],
+    );
+    if (file.flatMap(listClaims).some((claim) => above.some((one) => claim.startsWith(`${one}/`)))) return false;
     // A service without replicas cannot replace a running one.
     const isIdle = (service: Service) =>
       (readNumber(service, "replicas") ?? before.services.get(service.name)?.wanted) === 0;
