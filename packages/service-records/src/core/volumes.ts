@@ -94,7 +94,6 @@ const OldCopy = CopyFacts.extend({
 });
 export type OldCopy = z.infer<typeof OldCopy>;
 
-/** `services/volume/<id>`. */
 /** Where a unit keeps its data. */
 const Layout = z.object({
   image: text.optional(),
@@ -107,6 +106,7 @@ const Layout = z.object({
 });
 export type Layout = z.infer<typeof Layout>;
 
+/** `services/volume/<id>`. */
 export const VolumeRecord = z.object({
   id: text,
   path: text,
