@@ -626,6 +626,19 @@ describe("a recovery takes the newest data", () => {
     expect(plan).not.toContain("WARNING");
   });
 
+  it("of the uploads, soon after only the database has returned to a time before a deploy", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const backup = sim.volume("shop_db").backups.at(-1)?.id;
+    await shop.deploy(describeShop(1).map((one) => (one.name === "web" ? { ...one, image: "web:later" } : one)));
+    await pass(2);
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(2);
+    const uploads = sim.volume("shop_uploads").backups.at(-1)?.id;
+    await shop.restore({ volume: "shop_db", backup });
+    await pass(3);
+    expect((await recover(shop)).plan).toMatch(new RegExp(`shop_uploads returns to .*the backup ${uploads}`));
+  });
+
   it("with the password of the database's backup, although the uploads are newer", async () => {
     const { shop, sim, operator, pass } = await start({});
     const content = sim.view.get("secret", "key")?.content;

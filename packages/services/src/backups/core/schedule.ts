@@ -8,7 +8,7 @@ import { findLastOnServer } from "./backup-plan.ts";
 import { findProject, IN_TRANSIT, listDependents, readCode } from "./code.ts";
 import { addLogs, findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { chooseServer, findLocation, isOnline, listServers } from "./machines.ts";
-import { isConsistent } from "./moments.ts";
+import { findLastBackup, isConsistent } from "./moments.ts";
 import { VANISHED } from "./off-site-checks.ts";
 import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, isOlder, MINUTE_MS, RETRY_MS, WEEK_MS } from "./policy.ts";
 import { createOperation, findPredecessor, listHolding, type Order } from "./queue.ts";
@@ -136,7 +136,9 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   if (volume.awaitsService === true && !isOlder(situation, replaced?.atMs, RETRY_MS)) return false;
   const code = readCode(view, volume);
   // The operator may still be trying out backups. But a project needs a complete restore point.
-  const isUrgent = view.get("restore", findProject(view, volume) ?? "") !== undefined;
+  const restored = findLastBackup(volume, { atMs: Infinity })?.stamp;
+  const isFromOtherCode = code !== undefined && restored !== undefined && restored.code !== code;
+  const isUrgent = isFromOtherCode || view.get("restore", findProject(view, volume) ?? "") !== undefined;
   const isReplaced =
     stamp?.lineage !== readLineage(view, volume) && (isUrgent || isOlder(situation, replaced?.atMs, RETRY_MS));
   // The last backup is no restore point if its release had not been saved yet.
