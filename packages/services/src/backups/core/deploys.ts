@@ -146,11 +146,13 @@ function settle({ view }: Situation, _: Transaction, record: ServiceRecord, back
   const settled = { ...record, backup: { ...backup, isPending: false, error } };
   const users = readVolumes(view, backup.volumes).flatMap((volume) => listUsers(view, volume));
   // Scripts from before there were backups must keep working.
-  const isRequired =
-    view.single("backup")?.isConfigured === true || users.some((unit) => Boolean(readSettings(view, unit).backup));
+  const settings = [record.wanted.settings, ...users.map((unit) => readSettings(view, unit))];
+  const isRequired = view.single("backup")?.isConfigured === true || settings.some((one) => Boolean(one.backup));
   if (error === undefined || !isRequired) return protect(settled, readVolumes(view, backup.volumes));
   const reason = `the backup before the deploy failed (${error}). To deploy without one, add --no-backup`;
-  return advance({ ...settled, mayRevert: true }, "fail", { reason });
+  // A first deploy that has merely failed keeps trying to start its replicas.
+  const isFirst = record.good === undefined && record.wanted.runtime.isJob !== true;
+  return advance({ ...settled, mayRevert: true }, isFirst ? "undo" : "fail", { reason });
 }
 
 /** Keeps the backups that a deploy has made, now that it may change the data. */
