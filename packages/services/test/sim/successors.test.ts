@@ -17,6 +17,8 @@ async function start(file: readonly FileService[]) {
   const shop = await SimShop.start();
   onTestFinished(() => shop[Symbol.asyncDispose]());
   const { sim, operator } = shop;
+  // The simulator expects one copy of each volume, but a global service has one on every machine.
+  if (file.some(({ isGlobal }) => isGlobal)) sim.onStart = () => {};
   await shop.deploy(file);
   await sim.fleet.run(1_000);
   return {
@@ -127,4 +129,42 @@ it("returns to Pin=false only with --force", async () => {
   await shop.operator.call("rollbackProject", { isForced: true }, "shop");
   await shop.settle();
   expect(await shop.operator.listRunning("db")).toEqual(["v1"]);
+});
+
+it("does not start on the data of a destroyed service if the backup fails, until the user says so", async () => {
+  const { shop, destroy } = await start([DATABASE]);
+  await destroy();
+  shop.sim.disks.inconsistency = "files changed during the backup";
+  const next = { ...DATABASE, version: 2, image: "db:2" };
+  await shop.deploy([next]);
+  await shop.sim.fleet.run(60_000);
+  expect(await shop.operator.listRunning("db")).toEqual([]);
+  expect(shop.sim.view.get("service", "shop-db")?.failure?.reason).toContain("add --no-backup");
+  await shop.deploy([next]);
+  expect(await shop.operator.listRunning("db")).toEqual([]);
+  await shop.deploy([next], { skipsBackup: true });
+  expect(await shop.operator.listRunning("db")).toEqual(["v2"]);
+});
+
+it("checks a renamed service although another one also writes to its volume", async () => {
+  const sidecar = { ...DATABASE, name: "dumps", declared: [], mounts: { "/source": "shop_db" } };
+  const { shop } = await start([DATABASE, sidecar]);
+  const renamed = { ...DATABASE, name: "pg", declared: ["/pg"] };
+  await expect(shop.deploy([renamed, sidecar], { isPruning: true })).rejects.toThrow("in /pg instead of /pg/data");
+});
+
+it("knows the volumes of a global service while it is stopped", async () => {
+  const { shop } = await start([{ ...DATABASE, isGlobal: true }]);
+  await shop.operator.call("stopProject", {}, "shop");
+  await shop.settle();
+  const renamed = { ...DATABASE, isGlobal: true, mounts: { "/pg/data": "shop_new" } };
+  await expect(shop.deploy([renamed])).rejects.toThrow("left behind");
+});
+
+it("destroys the successor of a global service that a rollback brings back", async () => {
+  const { shop } = await start([{ ...DATABASE, isGlobal: true }]);
+  await shop.deploy([{ ...DATABASE, isGlobal: true, name: "pg" }], { isPruning: true });
+  await shop.operator.call("rollbackProject", {}, "shop");
+  await shop.settle();
+  expect(shop.operator.listServices().map(({ name }) => name)).toEqual(["shop-db"]);
 });

@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { requireFeature } from "@keelson/service-records/core";
-import { type Layout, parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
+import { type Layout, parseReplicaUnit, replicaUnit, ServiceError, type Spec } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { parseRequirements, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
@@ -74,11 +74,18 @@ function describe(view: ServiceView, loss: Loss): string {
   );
 }
 
+/** The replicas of a global service are bound to their machines, and have no pins. A stopped one has no replicas either. */
+function listGlobalPlaces(view: ServiceView, name: string, spec: Spec): Omit<StoredVolume, "path">[] {
+  const units = [...instancesOf(view, name)];
+  if (units.length === 0) return view.machinesFor(spec).map((machineId) => ({ unit: replicaUnit(name, 1), machineId }));
+  return units.map(({ name: unit, requirements: { machineId = "" } }) => ({ unit, machineId }));
+}
+
 /** Returns the volumes with data that a service uses now, or used before it was destroyed. */
 function findHeld(view: ServiceView, name: string, before: readonly UnitOption[] | undefined): StoredVolume[] {
-  // The replicas of a global service are bound to their machines, and have no pins.
-  if (view.get("service", name)?.good?.runtime.isGlobal === true)
-    return [...instancesOf(view, name)].flatMap(({ name: unit, requirements: { machineId = "" } }) =>
+  const good = view.get("service", name)?.good;
+  if (good?.runtime.isGlobal === true)
+    return listGlobalPlaces(view, name, good).flatMap(({ unit, machineId }) =>
       listVolumes(before ?? [], unit).flatMap(({ path, isWritable }) => (isWritable ? { unit, path, machineId } : [])),
     );
   const own = listStoredVolumes(view, name);
@@ -140,16 +147,17 @@ function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout
     : `would be left behind, since ${heir.name} asks for another machine`;
 }
 
-/** The data of an orphan is safe if one of the remaining services writes to it. */
+/** The data of an orphan is safe if one of the remaining services writes to it, and every new writer will find it. */
 function findOrphanLosses(view: ServiceView, orphan: string, { current, together = [] }: DataOptions): Loss[] {
   const before = current?.get(orphan);
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
     const layout = before && readLayout(before, volume.unit);
     const hasWritten = ({ name }: Heir) => writes({ name, options: current?.get(name)?.options ?? [] }, volume.path);
-    const reasons = together
-      .filter((heir) => writes(heir, volume.path))
-      .map((heir) => (hasWritten(heir) ? undefined : explainHeirLoss(view, volume, layout, heir)));
-    return reasons.includes(undefined) ? [] : { ...volume, reason: reasons[0] ?? "would be left behind" };
+    const writers = together.filter((heir) => writes(heir, volume.path));
+    if (writers.length === 0) return { ...volume, reason: "would be left behind" };
+    const heirs = writers.filter((writer) => !hasWritten(writer));
+    const [reason] = heirs.flatMap((heir) => explainHeirLoss(view, volume, layout, heir) ?? []);
+    return reason === undefined ? [] : { ...volume, reason };
   });
 }
 
@@ -162,12 +170,10 @@ function findInheritedLosses(view: ServiceView, proposal: Proposal): Loss[] {
   };
   return [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
     if (isRemoved || !writes(proposal, path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];
-    const reasons = writers.map(({ unit, layout }) =>
-      explainHeirLoss(view, { unit, path, machineId }, layout, proposal),
+    const [reason] = writers.flatMap(
+      ({ unit, layout }) => explainHeirLoss(view, { unit, path, machineId }, layout, proposal) ?? [],
     );
-    const [reason] = reasons;
-    const unit = replicaUnit(proposal.name, 1);
-    return reason === undefined || reasons.includes(undefined) ? [] : { unit, path, machineId, reason };
+    return reason === undefined ? [] : { unit: replicaUnit(proposal.name, 1), path, machineId, reason };
   });
 }
 

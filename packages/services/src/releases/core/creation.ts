@@ -8,7 +8,8 @@ import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
-import { findRivals } from "../../data/core/writers.ts";
+import { NAMED } from "../../data/core/volumes.ts";
+import { findRivals, type Rival } from "../../data/core/writers.ts";
 import { listContested } from "../../gate/claims.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { specOf } from "./spec.ts";
@@ -69,7 +70,9 @@ export function listReplaced(
   // Services that have been part of one release share their volume on purpose.
   const hasShared = (name: string) =>
     releases.some(({ services }) => Object.hasOwn(services, name) && Object.hasOwn(services, returning.name));
-  const rivals = findRivals(view, returning).filter((one) => one.isTwin || (one.isLocal && !hasShared(one.name)));
+  // The replicas of a global service are not pinned, but its named volumes are local all the same.
+  const isLocal = (rival: Rival) => rival.isLocal || (returning.runtime.isGlobal && rival.path.startsWith(NAMED));
+  const rivals = findRivals(view, returning).filter((one) => one.isTwin || (isLocal(one) && !hasShared(one.name)));
   const isRival = (other: ServiceRecord) => rivals.some(({ name }) => name === other.name);
   return added.filter((other) => isRival(other) || listContested(view, other, returning).length > 0);
 }
