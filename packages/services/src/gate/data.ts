@@ -49,7 +49,7 @@ function checkHandover(next: NextState, heir: Proposal, displaced: readonly stri
     throw refusal(
       heir,
       "",
-      `${orphan.name} must stop to hand over its volume, so nothing would serve if the migration ${migration.name} fails. Deploy the rename and the migration one after the other, or add --no-revert to accept the risk`,
+      `${orphan.name} must stop to hand over its volume, so nothing would serve if the migration ${migration.name} fails. Deploy the rename first and the migration later, or add --no-revert to accept the risk`,
     );
 }
 
