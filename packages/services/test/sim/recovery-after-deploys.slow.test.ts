@@ -1,0 +1,161 @@
+// What a new cluster gets back if the old one was lost soon after a deploy, or while one was stuck.
+
+import { describe, expect, it } from "vitest";
+import { HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
+import { formatInstant } from "../../src/backups/core/sources.ts";
+import { listMembers } from "../../src/core/history.ts";
+import type { FileService, SimOperator } from "../../src/testing/sim-operator.ts";
+import { SimShop } from "../../src/testing/sim-shop.ts";
+import { recover, start } from "./shop-stories.ts";
+
+describe("a recovery of a project that was rearranged after its last backup", () => {
+  const hosts = [{ host: "shop.test", prefix: "" }];
+  const data = { declared: ["/data"], mounts: { "/data": "shop_db" } };
+  const define = (name: string, more: Partial<FileService> = {}): FileService => ({
+    name,
+    version: 1,
+    image: `${name}:1`,
+    replicas: 1,
+    minReadyMs: 0,
+    ...more,
+  });
+  const db = define("db", data);
+  const app = define("app", { after: ["db"] });
+  const newApp = { ...app, version: 2, image: "app:2" };
+
+  /** Loses the cluster while the backup after a change is being uploaded. */
+  async function recoverAfter(file: FileService[], change: (operator: SimOperator) => Promise<unknown>) {
+    await using shop = await SimShop.start();
+    const { sim, operator } = shop;
+    await shop.deploy(file);
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    sim.disks.onTask = ({ task }) => (task.type === "upload" ? 5 * MINUTE_MS : 200);
+    await change(operator);
+    await operator.settle();
+    await sim.fleet.run(2 * MINUTE_MS);
+    const { view } = (await recover(shop)).sim;
+    const images = listMembers(view, "shop").map(({ history, good }) => {
+      return history.find(({ revision }) => revision === good?.revision)?.image;
+    });
+    return { images, ...view.get("restore", "shop")?.end };
+  }
+
+  it("creates a service again that was destroyed for a rename", async () => {
+    const result = await recoverAfter([db], async (operator) => {
+      await operator.call("destroyService", {}, "shop-db");
+      await operator.settle();
+      await operator.deploy([define("pg", data)]);
+    });
+    expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
+  });
+
+  it("returns a volume to the service that had it", async () => {
+    const later = [define("db", { version: 2, image: "db:2" }), define("files", data)];
+    const result = await recoverAfter([db], (operator) => operator.deploy(later, { forgetData: ["shop_db"] }));
+    expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
+  });
+
+  it("returns to the old volume while that of a major upgrade has no backup", async () => {
+    const upgraded = define("db", { ...data, version: 2, image: "db:2", mounts: { "/data": "shop_db17" } });
+    const result = await recoverAfter([db, app], (operator) =>
+      operator.deploy([upgraded, app], { forgetData: ["shop_db"] }),
+    );
+    expect(result).toMatchObject({ images: ["app:1", "db:1"], isSuccess: true });
+  });
+
+  it("does so even if the uploads have a backup with the new release", async () => {
+    const { shop, sim, pass } = await start({});
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    const file = (version: number, more = {}) => [
+      { ...db, ...more },
+      { ...app, version, image: `app:${version}`, mounts: { "/data": "shop_uploads" } },
+    ];
+    await shop.deploy(file(1), { isPruning: true });
+    await shop.deploy(file(2, upgrade), { forgetData: ["shop_db"] });
+    await pass(5);
+    expect(sim.volume("shop_db17").backups).toEqual([]);
+    expect(sim.volume("shop_uploads").backups.at(-1)?.isAfterDeploy).toBe(true);
+    const shownMs = findRecoverableMs(sim.view, sim.volume("shop_uploads"));
+    const { sim: copy, plan, started } = await recover(shop);
+    expect(plan).toContain("the volume shop_db returns");
+    expect(plan).toContain(`the volume shop_uploads returns to ${formatInstant(shownMs ?? 0)}`);
+    expect(plan).toContain("WARNING: there are later backups, but none of shop_db17 fits their release");
+    expect(started).toContain("shop-db@1.service");
+    expect(copy.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
+  });
+
+  it("destroys the successor of a service that it brings back", async () => {
+    const later = [db, newApp, define("caddy", { hosts })];
+    const result = await recoverAfter([db, app, define("nginx", { hosts })], (operator) =>
+      operator.deploy(later, { isPruning: true }),
+    );
+    expect(result).toMatchObject({ images: ["app:1", "db:1", "nginx:1"], isSuccess: true });
+  });
+
+  it("does not report success if the site is left without a service", async () => {
+    const later = [db, app, define("nginx", { hosts, after: ["app"] })];
+    const result = await recoverAfter([db, { ...app, hosts }], (operator) => operator.deploy(later));
+    expect(result.isSuccess).toBe(false);
+    expect(result.message).toContain("no service answers at shop.test until you deploy the project");
+  });
+});
+
+describe("a recovery takes the newest backup of a database", () => {
+  const store = (name: string, more: Partial<FileService> = {}): FileService => ({
+    name,
+    version: 1,
+    image: `${name}:1`,
+    replicas: 1,
+    minReadyMs: 0,
+    mounts: { "/data": `shop_${name}` },
+    ...more,
+  });
+
+  /** Returns the plan of a recovery, and the backup of the database that has been made after a change of another service, whose own backups then fail. */
+  async function recoverAfter(other: FileService, change: Partial<FileService>) {
+    await using shop = await SimShop.start();
+    const { sim, operator } = shop;
+    await shop.deploy([store("db"), other]);
+    await sim.skip(HOUR_MS);
+    await sim.skip(MINUTE_MS);
+    const { id } = sim.volume(other.mounts?.["/data"]);
+    // Once the new version has crashed, the old one is unhealthy too.
+    if (change.behaviour === "fail")
+      sim.onProbe = (unit) => (unit.startsWith(`shop-${other.name}`) ? "500" : undefined);
+    const isUpdated = () => sim.view.get("service", `shop-${other.name}`)?.good?.revision === 2;
+    sim.disks.onTask = ({ task }) => {
+      if (isUpdated() && task.type === "backup" && task.volumes.some((one) => one.id === id))
+        throw new Error("read error");
+      return 100;
+    };
+    await operator.deploy([store("db"), { ...other, version: 2, image: "later:2", ...change }]);
+    await sim.fleet.run(10 * MINUTE_MS);
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await sim.fleet.run(3 * MINUTE_MS);
+    return { backup: sim.volume("shop_db").backups.at(-1)?.id, plan: (await recover(shop)).plan };
+  }
+
+  it("while the deploy of a client with a volume is paused", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { after: ["db"] }), { behaviour: "unready" });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the revert of a client with a volume has failed", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { after: ["db"] }), { behaviour: "fail" });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the deploy of another writer is paused", async () => {
+    const { backup, plan } = await recoverAfter(store("worker", { mounts: { "/data": "shop_db" } }), {
+      behaviour: "unready",
+    });
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+
+  it("while the backups of an unrelated volume fail", async () => {
+    const { backup, plan } = await recoverAfter(store("cache"), {});
+    expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
+  });
+});
