@@ -138,7 +138,9 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   // The operator may still be trying out backups. But a project needs a complete restore point.
   const restored = findLastBackup(volume, { atMs: Infinity })?.stamp;
   const isFromOtherCode = code !== undefined && restored !== undefined && restored.code !== code;
-  const isUrgent = isFromOtherCode || view.get("restore", findProject(view, volume) ?? "") !== undefined;
+  const project = findProject(view, volume);
+  const isProjectRestored = project !== undefined && view.get("restore", project) !== undefined;
+  const isUrgent = isFromOtherCode || isProjectRestored;
   const isReplaced =
     stamp?.lineage !== readLineage(view, volume) && (isUrgent || isOlder(situation, replaced?.atMs, RETRY_MS));
   // The last backup is no restore point if its release had not been saved yet.

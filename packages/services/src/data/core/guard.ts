@@ -10,7 +10,7 @@ import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
-import { findRivals } from "./writers.ts";
+import { findRivals, stripVersion } from "./writers.ts";
 
 /** What a command says about existing data. */
 export interface DataOptions {
@@ -129,9 +129,8 @@ function recallLayout(view: ServiceView, { unit, path, machineId }: StoredVolume
 
 /** Reports whether an image has another name, and expects no data where the earlier one had it. */
 function isOtherProgram(before: Layout, { image, imageConfig }: Proposal): boolean {
-  const dropVersion = (reference: string | undefined) => reference?.replace(/(?::[^:/@]+)?(?:@.*)?$/, "");
   const isExpected = before.volumes.some(({ target }) => imageConfig?.volumes.some((one) => one === target));
-  return dropVersion(before.image) !== dropVersion(image) && !isExpected;
+  return stripVersion(before.image) !== stripVersion(image) && !isExpected;
 }
 
 const writes = ({ name, options }: Pick<Proposal, "name" | "options">, volume: string): boolean =>
@@ -165,7 +164,8 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
 function findInheritedLosses(view: ServiceView, proposal: Proposal): Loss[] {
   if (view.get("service", proposal.name) !== undefined || listStoredVolumes(view, proposal.name).length > 0) return [];
   const isDestroyed = (unit: string) => {
-    const record = view.get("service", parseReplicaUnit(unit)?.service ?? "");
+    const service = parseReplicaUnit(unit)?.service;
+    const record = service === undefined ? undefined : view.get("service", service);
     return record === undefined || record.phase === "destroying";
   };
   return [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {

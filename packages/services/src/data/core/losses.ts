@@ -45,7 +45,8 @@ export function explainLoss(
   const isDeclared = (target: string) => after.imageConfig?.volumes.includes(target) === true;
   if (targets.includes(from)) {
     // As between PostgreSQL 17 and 18: the image would create an empty database next to the old one.
-    const [was, is] = [new Set(before?.declared), new Set(after.imageConfig?.volumes)];
+    const was = new Set(before?.declared);
+    const is = new Set(after.imageConfig?.volumes);
     const dropped = [...was.difference(is)].find((one) => overlap(one, from));
     const unmounted = listUnnamedTargets({ ...after, name: parseReplicaUnit(unit)?.service ?? unit });
     const added = dropped && [...is.difference(was)].find((one) => overlap(one, dropped) || unmounted.includes(one));

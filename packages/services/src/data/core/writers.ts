@@ -18,7 +18,7 @@ export interface Rival {
   readonly isTwin: boolean;
 }
 
-const stripVersion = (image = ""): string => image.replace(/(?::[\w.-]+)?(?:@.*)?$/, "");
+export const stripVersion = (image = ""): string => image.replace(/(?::[\w.-]+)?(?:@.*)?$/, "");
 
 /** Returns the command that a unit or its container runs. */
 function formatCommand({ options, container }: Pick<Proposal, "options" | "container">): string {
