@@ -298,10 +298,15 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
 const isSameGuard = (a: HostRule | undefined, b: HostRule | undefined, heir: HostRule): boolean =>
   a !== undefined && a.service === b?.service && a.service !== heir.service && isSamePlace(a, b);
 
-/** The new lists replace those of a host that is dropped. They do not replace those of a path that has fallen to it. */
+/**
+ * The new lists replace those of a host that is dropped, also for the paths that inherit them. They do not replace those
+ * of a path that has fallen to it.
+ */
 function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
-  const own = dropped.filter(({ service }) => service === owner.service);
-  const requested = resolveAccess(own, place);
+  const findDropped = (way: HostRule) => dropped.find((one) => one.service === way.service && isSamePlace(one, way));
+  const rules = ways.map((way) => findDropped(way) ?? way);
+  const findNew = (kind: AccessKind) => dropped.find((one) => one === findGuard(rules, place, kind));
+  const requested = { logins: findNew("logins")?.logins, allowedClients: findNew("allowedClients")?.allowedClients };
   const isOwnList = place.prefix === owner.prefix && isSameAccess(access, resolveWithSimilar(ways, place));
   return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
 }
