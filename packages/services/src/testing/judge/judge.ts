@@ -75,7 +75,7 @@ class Judge {
       new HostCheck(model),
       new PortCheck(model),
       new ReplicaCheck(cluster, model, migrations),
-      new RollbackCheck(model),
+      new RollbackCheck(model, migrations),
       new StartOrderCheck(model),
       new BackupCheck(cluster),
       new OutcomeCheck(cluster, model),

@@ -48,13 +48,16 @@ export class HostCheck implements Check {
 
   /** The hosts and paths that stay in the file, while a deploy is the only command. */
   #staying: string[] = [];
+  #lastTable: Table | undefined;
 
   constructor(model: Model) {
     this.#model = model;
   }
 
   onAccepted(typed: Typed): void {
-    const { command, before } = typed;
+    const { command } = typed;
+    // While the only ingress machine reboots, the hosts are those that it has had last.
+    const before = { ...typed.before, table: typed.before.table ?? this.#lastTable };
     this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
     // Until a service has returned to its path, the one above may refuse visitors whom both had admitted.
     if (command.verb === "rollback" && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
@@ -93,8 +96,10 @@ export class HostCheck implements Check {
     if (!typed.wasAtRest) this.#invite(combineRules([...command.file, ...earlier], before, doomed));
   }
 
-  onTable(machineId: string, { ingress }: Table): void {
+  onTable(machineId: string, table: Table): void {
+    const { ingress } = table;
     if (ingress === undefined) return;
+    this.#lastTable = table;
     for (const place of this.#staying)
       demand(listEnclosing(ingress.hosts, parsePlace(place)).length > 0, "host-answered", `no service has ${place}`);
     const before = this.#verdicts.get(machineId);
@@ -171,8 +176,11 @@ export class HostCheck implements Check {
       ...admin,
       ...from,
     ]);
+    // The lists of a service that has failed also guard the one that stands in for it, until a deploy lifts them.
+    const failed = command.file.filter(({ name }) => before.services.get(name)?.phase === "failed");
+    const lifted = visit(failed.flatMap(listRules));
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
-      if (visitor.split(" ").some((word) => listed.includes(word))) continue;
+      if (visitor.split(" ").some((word) => listed.includes(word)) || lifted.get(visitor)?.isAdmitted) continue;
       const last = earlier.get(visitor);
       const hasFailed =
         command.file.some(({ name }) => name === service) && now.services.get(service)?.phase === "reverted";

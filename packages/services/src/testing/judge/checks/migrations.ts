@@ -89,7 +89,9 @@ export class MigrationCheck implements Check {
     // A simulated job succeeds even without its database, whose files then keep the earlier schema.
     if (this.#model.latest.has("db") && !this.#cluster.listUnits().some(({ service }) => service === "db"))
       for (const schemas of this.#schemas.values()) if (schemas.has(schema)) schemas.add(this.#ledger.readSchema());
+    const isRepeated = schema === this.#ledger.readSchema();
     this.#ledger.migrate(schema);
+    if (isRepeated) return;
     // A service without replicas falls behind with the next migration.
     const running = this.#cluster.listUnits().map(({ service }) => service);
     for (const versions of [this.#lastRun, this.#lastServed])

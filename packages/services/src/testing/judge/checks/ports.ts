@@ -68,7 +68,10 @@ export class PortCheck implements Check {
     for (const name of now.services.keys()) {
       if (!isServing(now, name)) continue;
       // A port that is open anyway may return to a service that refuses nobody.
-      const movable = refusals.some(({ service }) => service === name) ? [] : listeners;
+      const isGuarded = refusals.some(({ service }) => service === name);
+      // A service may still be waiting for a port of its file.
+      const awaited = this.#model.latest.get(name)?.keys.listen ?? [];
+      const movable = listeners.filter(({ port }) => !isGuarded || awaited.includes(String(port)));
       this.#noteWithheld(now, name);
       this.#allowed.set(name, new Set([...listOpenPorts(now, name), ...movable.map(({ port }) => String(port))]));
     }

@@ -79,6 +79,8 @@ export class ReplicaCheck implements Check {
     for (const [name, status] of listServers(now)) {
       const expected = this.#expect(name);
       expected.isStopped = status.stopped !== undefined;
+      // A deploy without replicas has closed the port for good, although its code is still untried.
+      if (status.wanted === 0 && this.#needsClosedPort(name, expected.fallback)) expected.fallback = undefined;
       if (!isServing(now, name)) continue;
       expected.counts = [countWanted(status)];
       expected.fallback = listReplicas(now, name)[0]?.version;
@@ -88,6 +90,12 @@ export class ReplicaCheck implements Check {
 
   #expect(name: string): Expectation {
     return this.#expectations.getOrInsertComputed(name, () => ({}));
+  }
+
+  #needsClosedPort(name: string, version: number | undefined): boolean {
+    const open = this.#model.latest.get(name)?.keys.publish ?? [];
+    const files = this.#model.listFiles(name).filter((file) => file.version === version);
+    return files.some(({ keys }) => keys.publish?.some((port) => !open.includes(port)));
   }
 
   #noteScaling(name: string, count: number): void {

@@ -2,10 +2,19 @@
 
 import { isJob, readNumber, unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, isProjectRestore, type Model, type Rest, type Typed } from "../model.ts";
-import { describeCode, formatCode, isServing, isSettled, listServers, type Observation } from "../observation.ts";
+import {
+  describeCode,
+  formatCode,
+  isServing,
+  isSettled,
+  listReplicas,
+  listServers,
+  type Observation,
+} from "../observation.ts";
 import { demand } from "../promises.ts";
 import { hasFlag, readFlag, type Service } from "../script.ts";
 import { visit } from "../visitors.ts";
+import type { MigrationCheck } from "./migrations.ts";
 import { listOpenPorts } from "./ports.ts";
 
 /** A state is `doubtful` if the manual leaves open whether a rollback stops there. */
@@ -54,7 +63,8 @@ const describeOtherRules = ({ table }: Observation, name: string): string =>
 
 /** Reports whether a service refuses somebody now whom it has admitted in an earlier state. */
 function isNarrower(now: Observation, seen: Observation, name: string): boolean {
-  const open = listOpenPorts(now, name);
+  // A port that has moved to another service is still open.
+  const open = [...now.services.keys()].flatMap((one) => listOpenPorts(now, one));
   if (listOpenPorts(seen, name).some((port) => !open.includes(port))) return true;
   // A host that was added since stays, and may pass its lists on. That is not a kept restriction.
   if (listHosts(now) !== listHosts(seen)) return false;
@@ -67,6 +77,7 @@ function isNarrower(now: Observation, seen: Observation, name: string): boolean 
 
 export class RollbackCheck implements Check {
   readonly #model: Model;
+  readonly #migrations: MigrationCheck;
   /** The states since the last one that the check could not follow, the oldest first. */
   #states: State[] = [];
   /** The file of each release that a deploy has made. */
@@ -74,8 +85,9 @@ export class RollbackCheck implements Check {
   /** The files from before an upgrade from 0.5.0, which stored their code but not their settings. */
   #withoutSettings: readonly Service[] = [];
 
-  constructor(model: Model) {
+  constructor(model: Model, migrations: MigrationCheck) {
     this.#model = model;
+    this.#migrations = migrations;
   }
 
   onAccepted({ command, answer }: Typed): void {
@@ -156,9 +168,15 @@ export class RollbackCheck implements Check {
       // In a release that has failed as a whole, a single service may still have run.
       if (outcome === "failed" && service === undefined) continue;
       targets.push(seen);
-      if (outcome === "successful" && !isAt(before, seen, service)) return targets;
+      if (outcome === "successful" && !isAt(before, seen, service) && this.#fits(seen, service)) return targets;
     }
     return undefined;
+  }
+
+  /** A rollback passes over a state whose code has never seen the present schema. */
+  #fits(seen: Observation, only: string | undefined): boolean {
+    const replicas = listCompared(seen, only).flatMap((name) => listReplicas(seen, name));
+    return replicas.every(({ service, version }) => this.#migrations.fits(service, version));
   }
 
   #verifyDefault({ before, answer }: Typed, now: Observation, service: string | undefined): void {
