@@ -1,4 +1,5 @@
 // The rule: no data is left behind, or gets a second writer.
+import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { isMigration } from "../core/revisions.ts";
@@ -38,19 +39,28 @@ export function keepDataSafe(next: NextState): void {
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
 }
 
-/** An orphan stops at once if a service takes its volume. A failed migration would then leave neither running. @throws ServiceError */
+/**
+ * An orphan stops at once if a service takes its volume. Its heir must therefore not wait for anything that can fail.
+ *
+ * @throws ServiceError
+ */
 function checkHandover(next: NextState, heir: Proposal, displaced: readonly string[]): void {
-  const { view } = next;
-  const { after, mayRevert } = next.get(heir.name);
-  const migration = after.map((name) => next.find(name)).find((one) => one !== undefined && isMigration(one.wanted));
-  if (migration === undefined || !mayRevert || displaced.length === 0) return;
-  const orphan = findRivals(view, heir).find(({ name, isIdle }) => displaced.includes(name) && !isIdle);
+  const record = next.get(heir.name);
+  const awaited = describeAwaited(next, record);
+  if (awaited === undefined || !record.mayRevert || displaced.length === 0) return;
+  const orphan = findRivals(next.view, heir).find(({ name, isIdle }) => displaced.includes(name) && !isIdle);
   if (orphan !== undefined)
     throw refusal(
       heir,
       "",
-      `${orphan.name} must stop to hand over its volume, so nothing would serve if the migration ${migration.name} fails. Deploy the rename first and the migration later, or add --no-revert to accept the risk`,
+      `${orphan.name} must stop to hand over its volume, so nothing would serve until ${awaited} has succeeded. Deploy the rename first and the new version later, or add --no-revert to accept the risk`,
     );
+}
+
+function describeAwaited(next: NextState, { after, backup }: ServiceRecord): string | undefined {
+  const migration = after.map((name) => next.find(name)).find((one) => one !== undefined && isMigration(one.wanted));
+  if (migration !== undefined) return `the migration ${migration.name}`;
+  return backup?.isPending === true ? "the backup for the new image" : undefined;
 }
 
 /** A service may have got its volumes while it had no replicas. A restore brings its own data. */

@@ -78,9 +78,19 @@ it("backs up the data of a destroyed project before the next migration", async (
   expect(shop.schema).toEqual({ version: 1, isDamaged: false });
 });
 
-it("backs up a volume before a renamed service starts on it", async () => {
+it("lets a service that is only renamed start without waiting for a backup", async () => {
+  const { shop } = await start([DATABASE]);
+  shop.sim.disks.inconsistency = "files changed during the backup";
+  await shop.deploy([{ ...DATABASE, name: "pg" }], { isPruning: true });
+  expect(await shop.operator.listRunning("pg")).toEqual(["v1"]);
+});
+
+it("backs up a volume before a renamed service starts a new image on it, if the user accepts the pause", async () => {
   const { shop, listCauses } = await start([DATABASE]);
-  await shop.deploy([{ ...DATABASE, name: "pg", image: "db:2" }], { isPruning: true });
+  const file = [{ ...DATABASE, name: "pg", image: "db:2" }];
+  await expect(shop.deploy(file, { isPruning: true })).rejects.toThrow("until the backup for the new image");
+  expect(await shop.operator.listRunning("db")).toEqual(["v1"]);
+  await shop.deploy(file, { isPruning: true, mayRevert: false });
   expect(listCauses()).toContain("deploy");
   expect(await shop.operator.listRunning("pg")).toEqual(["v1"]);
 });

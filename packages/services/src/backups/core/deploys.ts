@@ -31,14 +31,11 @@ export function planDeployBackup(
   { proposal, kind, record }: Change & Proposed,
   all: readonly Change[],
 ): DeployBackup | undefined {
-  const { name, image, runtime, settings } = proposal;
+  const { name, runtime, settings } = proposal;
   const old = view.get("service", name);
   if (kind !== "revision") return old?.backup?.isPending === true ? old.backup : undefined;
-  const running = record.history.find(({ revision }) => revision === record.good?.revision);
   const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
-  // A service that is new, renamed or deployed again after a destroy may find the data of an earlier one.
-  const hasNewImage = running?.image !== image;
-  if (!isRun && !hasNewImage)
+  if (!isRun && !hasNewImage(view, { proposal, record }))
     return old?.backup?.isPending === true && old.phase === "deploying" ? old.backup : undefined;
   const services = new Set([name]);
   for (const one of services) {
@@ -58,6 +55,15 @@ export function planDeployBackup(
   if (volumes.length === 0) return undefined;
   const error = explainOutdated(view, "backups");
   return error === undefined ? { volumes, isPending: true } : { volumes, isPending: false, error };
+}
+
+/** A service that is renamed, or deployed again after a destroy, is compared with those that have written its volumes. */
+function hasNewImage(view: ServiceView, { proposal, record }: Proposed): boolean {
+  const running = record.history.find(({ revision }) => revision === record.good?.revision);
+  if (running !== undefined) return running.image !== proposal.image;
+  const inherited = [...view.all("volume").values()].filter((volume) => inherits(view, proposal, volume));
+  const hasWritten = ({ writers = [] }: VolumeRecord) => writers.some(({ layout }) => layout.image === proposal.image);
+  return inherited.length === 0 || !inherited.every(hasWritten);
 }
 
 const isNewcomer = (view: ServiceView, { name }: Proposal): boolean => view.get("service", name)?.good === undefined;
