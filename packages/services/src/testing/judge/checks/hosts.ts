@@ -78,8 +78,11 @@ export class HostCheck implements Check {
     this.#invite(combineRules(withAdmin, before).filter(hasList));
     // Those lists go with their service, and a path that is left behind then admits whom it did before.
     const asked = visit(command.file.flatMap(listRules));
-    for (const [visitor, { isAdmitted }] of visit(before.table?.ingress?.hosts))
-      if (isAdmitted && !asked.has(visitor)) this.#invited.add(visitor);
+    for (const [visitor, { service, isAdmitted }] of visit(before.table?.ingress?.hosts)) {
+      // An unfinished deploy may have brought the lists of the service that was to take the path.
+      const wasAdmitted = this.#isPlain(service) && this.#lastVerdicts.get(visitor) === true;
+      if ((isAdmitted || wasAdmitted) && !asked.has(visitor)) this.#invited.add(visitor);
+    }
     // The lists that a path has kept follow those of the path above it, if a file of its service had none.
     const isInheriting = (name: string) =>
       this.#model.listFiles(name).some(({ keys }) => keys.users === undefined || keys.from === undefined);
@@ -143,6 +146,11 @@ export class HostCheck implements Check {
     const present = visit(table?.ingress?.hosts);
     for (const [visitor, isAdmitted] of this.#lastVerdicts)
       if (isAdmitted && !present.has(visitor)) this.#invited.add(visitor);
+  }
+
+  /** Reports whether no file of a service has ever had a list. */
+  #isPlain(name: string): boolean {
+    return this.#model.listFiles(name).every(({ keys }) => (keys.users ?? keys.from ?? keys.admin) === undefined);
   }
 
   #isBelowFile(rule: HostRule, file: readonly Service[]): boolean {
@@ -218,10 +226,8 @@ export class HostCheck implements Check {
    * it.
    */
   #verifyInherited(file: readonly Service[], now: Observation): void {
-    const isPlain = (name: string) =>
-      this.#model.listFiles(name).every(({ keys }) => (keys.users ?? keys.from ?? keys.admin) === undefined);
     const rules = combineRules(file, now).map((rule) =>
-      isPlain(unqualify(rule.service)) ? { ...rule, logins: undefined, allowedClients: undefined } : rule,
+      this.#isPlain(unqualify(rule.service)) ? { ...rule, logins: undefined, allowedClients: undefined } : rule,
     );
     const allowed = visit(rules);
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))

@@ -78,9 +78,11 @@ export class MigrationCheck implements Check {
     for (const [service, version] of pending === undefined ? [] : this.#fallbacks)
       if (this.#schemas.get(`${service} ${version}`)?.has(pending?.version ?? 0))
         this.#allow(service, version, migration.version);
-    // A migration that is deployed on its own is meant for the code that the user has deployed last.
+    // A migration that is deployed on its own is meant for the code that the user has deployed last. That code may also
+    // be starting right now, if its own migration has run.
+    const isStarting = pending?.version === this.#ledger.readSchema();
     for (const { name, version } of this.#model.latest.values())
-      if (!file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
+      if (isStarting || !file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
   }
 
   #migrate(schema: number): void {
