@@ -25,6 +25,8 @@ import {
 export const [MINUTE_MS, HOUR_MS, DAY_MS, WEEK_MS] = [60_000, 3_600_000, 86_400_000, 604_800_000];
 /** The controller looks every 15 seconds, so a log volume gets a backup about once a minute. */
 export const LOG_INTERVAL_MS = 45_000;
+/** Bounds a log volume if the data gets no backups. No backup of a log reaches back further. */
+export const LOG_AGE_MS_MAX = 8 * DAY_MS;
 
 /** Time after which routine work that has failed is tried again. */
 export const RETRY_MS = 15 * MINUTE_MS;

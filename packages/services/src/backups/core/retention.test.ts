@@ -1,7 +1,7 @@
 import type { Backup, Retention } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
 import { HOUR_MS } from "./policy.ts";
-import { applyRetention, DEFAULT_RETENTION, readRetention } from "./retention.ts";
+import { applyRetention, DEFAULT_RETENTION, findLogHorizonMs, readRetention } from "./retention.ts";
 
 const at = (hour: number, more: Partial<Backup> = {}): Backup => ({
   id: String(hour),
@@ -83,7 +83,8 @@ it("keeps the backups that version 0.6.0 has made of a log, until later ones cov
     "1001",
     "1700",
   ]);
-  expect(keep([...earlier, ship(1_800, "new")]).map(({ id }) => id)).toEqual(["1800"]);
+  const weekly = [1_128, 1_296, 1_464, 1_632, 1_800].map((hour) => ship(hour, "new"));
+  expect(keep([...earlier, ...weekly]).map(({ id }) => id)).toEqual(["1800"]);
 });
 
 it("deletes none of the backups that version 0.5.0 has kept, and leaves its explicit settings alone", () => {
@@ -95,4 +96,12 @@ it("deletes none of the backups that version 0.5.0 has kept, and leaves its expl
   expect(readRetention({ retention }).daily).toBe(30);
   expect(readRetention({ retention, hasOwnRetention: true }).daily).toBe(7);
   expect(readRetention({ retention: { ...retention, monthly: 12 } }).daily).toBe(7);
+});
+
+it("keeps most of a log's history after a long outage, and after a clock that was a year ahead", () => {
+  const daily = Array.from({ length: 41 }, (_, day) => at(24 * day));
+  const findDay = (...later: Backup[]) => findLogHorizonMs([...daily, ...later], DEFAULT_RETENTION) / HOUR_MS / 24;
+  expect(findDay()).toBe(10);
+  expect(findDay(at(24 * 405))).toBe(18);
+  expect(findDay(at(24 * 405), at(24 * 41))).toBe(19);
 });

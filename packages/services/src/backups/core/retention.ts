@@ -1,5 +1,5 @@
 import type { Backup, BackupSettings, Retention } from "@keelson/service-records/schemas";
-import { DAY_MS, HOUR_MS, WEEK_MS } from "./policy.ts";
+import { DAY_MS, HOUR_MS, LOG_AGE_MS_MAX, WEEK_MS } from "./policy.ts";
 
 export const DEFAULT_RETENTION: Retention = { hourly: 24, daily: 30, weekly: 4, monthly: 6 };
 /** Damage is usually noticed within this time, during which later backups must not displace the ones from before it. */
@@ -89,10 +89,19 @@ function selectByAge(
 
 /**
  * Returns the time since which every second that a log can restore must stay restorable. It counts back from the log's
- * last backup, so an outage expires nothing.
+ * last backup, and only as far as each backup can reach. So neither an outage nor a wrong clock expires the history.
  */
 export function findLogHorizonMs(backups: readonly Backup[], { hourly, daily }: Retention): number {
-  return (backups.at(-1)?.atMs ?? 0) - Math.max(daily * DAY_MS, hourly * HOUR_MS);
+  let leftMs = Math.max(daily * DAY_MS, hourly * HOUR_MS);
+  const times = backups.map(({ atMs }) => atMs).sort((a, b) => b - a);
+  let horizonMs = times[0] ?? 0;
+  for (const atMs of times) {
+    const gapMs = Math.min(horizonMs - atMs, LOG_AGE_MS_MAX);
+    if (gapMs >= leftMs) return atMs + gapMs - leftMs;
+    leftMs -= gapMs;
+    horizonMs = atMs;
+  }
+  return horizonMs - leftMs;
 }
 
 /**

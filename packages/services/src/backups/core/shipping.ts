@@ -7,7 +7,7 @@ import type { LogShipment, TaskResult } from "@keelson/volumes/core";
 import { findProject, readCode } from "./code.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
-import { DAY_MS, HOUR_MS, LOG_INTERVAL_MS, MINUTE_MS } from "./policy.ts";
+import { DAY_MS, HOUR_MS, LOG_AGE_MS_MAX, LOG_INTERVAL_MS, MINUTE_MS } from "./policy.ts";
 import { conflicts, createOperation } from "./queue.ts";
 import { findAvailability } from "./recoverable.ts";
 import { readLineage } from "./stamps.ts";
@@ -18,8 +18,6 @@ import type { Situation, Transaction } from "./transaction.ts";
  * Each backup of a log reaches back to a backup of the data from the day before, so that one for each day is enough.
  */
 const OVERLAP_MS = 25 * HOUR_MS;
-/** Bounds the log if the data gets no backups. */
-const LOG_AGE_MS_MAX = 8 * DAY_MS;
 /** The times of the files come from another clock than the times of the backups. */
 const SKEW_MS = 10 * MINUTE_MS;
 
