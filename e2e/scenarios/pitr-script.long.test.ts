@@ -326,6 +326,26 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await recover("end")).toBe("6");
   });
 
+  it("names a new history when the log no longer continues the database, and only then", async () => {
+    await begin();
+    await archive(2);
+    const names = new Set<string>();
+    const countAfter = async (change: string) => {
+      await box.stop();
+      await box.sh(change);
+      await box.start();
+      names.add(await box.sh("ls log/keelson-history-*"));
+      return names.size;
+    };
+    expect(await countAfter("true")).toBe(1);
+    expect(await countAfter("true")).toBe(1);
+    expect(await countAfter("rm -r db; cp -a base db")).toBe(2);
+    await box.stop();
+    await box.start("sh", "-c", "gosu postgres pg_resetwal $PGDATA && exec bash /pitr.sh");
+    expect(await countAfter("true")).toBe(3);
+    expect(await countAfter("rm -r db/*")).toBe(4);
+  });
+
   it("does not silently end the archiving that a database has configured", async () => {
     box = await PostgresBox.create(17);
     await box.start("docker-entrypoint.sh", "postgres");

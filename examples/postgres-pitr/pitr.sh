@@ -269,6 +269,13 @@ obey_request() {
   if [[ $target ]]; then say "the replay is complete"; else say "the log has nothing to add to the backup"; fi
 }
 
+# Tells Keelson that the log no longer continues the earlier backups of the database, so that it makes a new one.
+begin_history() {
+  rm -f "$LOG"/keelson-history-*
+  touch "$LOG/keelson-history-$(date +%s)-$RANDOM"
+  sync "$LOG"
+}
+
 # An older copy of a database, such as an imported one, writes other segments under the same names. It needs an archive of its own.
 set_aside_foreign_log() {
   local newest record directory
@@ -279,6 +286,7 @@ set_aside_foreign_log() {
   if has_record "$record" "$(basename "$newest" | cut -c 1-8)"; then return; fi
   directory=$(locate_archive)
   say "$directory has changes that this database lacks, so a new archive begins"
+  begin_history
   mv "$directory" "$directory.replaced-$(date +%s)"
   sync "$LOG"
 }
@@ -291,6 +299,8 @@ prepare() {
   chmod 00700 "$PGDATA" || :
   if [[ -e $REQUEST ]]; then obey_request "$@"; fi
   set_aside_foreign_log
+  # No replay gets past pg_resetwal, which leaves this value, or past a server that has run with it.
+  if [[ $(read_control 'wal_level setting') == minimal ]]; then begin_history; fi
   # After an import or a restore, the marker may name a segment of an abandoned history.
   if [[ $(find_needed_segment) ]]; then : >"$MARKER"; fi
   rm -rf "$SCRATCH"
@@ -340,13 +350,15 @@ start() {
     trap - INT TERM
   elif [[ -e $REQUEST ]]; then
     fail "the log cannot be replayed, because $PGDATA contains no database. Is the backup from another major version?"
+  else
+    "${AS_POSTGRES[@]}" bash "$SELF" begin_history
   fi
   [[ -e $MARKER ]] || "${AS_POSTGRES[@]}" touch "$MARKER"
   exec docker-entrypoint.sh "$@" -c archive_mode=on -c archive_command="bash '$SELF' archive %p"
 }
 
 case ${1:-} in
-archive | restore | prepare) "$@" ;;
+archive | restore | prepare | begin_history) "$@" ;;
 flush)
   # Only root may be able to read these files.
   export PGUSER=${POSTGRES_USER:-postgres} PGPASSWORD=${POSTGRES_PASSWORD:-${PGPASSWORD:-}}

@@ -42,8 +42,8 @@ export class SimDisks {
   inconsistency: string | undefined;
   /** The number of files that a backup finds in a volume. */
   fileCount = 1;
-  /** The number of files that the next backup of a log will miss. */
-  missingFiles = 0;
+  /** What the next backup of a log will report instead of a snapshot. */
+  brokenLog: Pick<TaskResult, "missingFiles" | "hasNewHistory"> | undefined;
   /** Makes all tasks fail that need the off-site location. */
   isOffSiteDown = false;
   /** Called when a state is read that is about to be stored off-site. Its result is called when it has arrived. */
@@ -149,10 +149,10 @@ export class SimDisks {
       this.#changeRepositories(machineId, task);
       return {};
     }
-    if (task.type === "backup" && task.log !== undefined && this.missingFiles > 0) {
-      const { missingFiles } = this;
-      this.missingFiles = 0;
-      return { missingFiles };
+    if (task.type === "backup" && task.log !== undefined && this.brokenLog !== undefined) {
+      const { brokenLog } = this;
+      this.brokenLog = undefined;
+      return brokenLog;
     }
     const snapshots: TaskResult["snapshots"] = {};
     for (const { path } of (task.type === "restore" && task.empty) || [])

@@ -127,7 +127,7 @@ describe("a restore to a time", () => {
     const { sim, operator, pass, now, problems } = await start();
     const atMs = now();
     await pass(1);
-    sim.disks.missingFiles = 3;
+    sim.disks.brokenLog = { missingFiles: 3 };
     await pass(3);
     const series = new Set(sim.volume("shop_log").backups.map(({ log }) => log?.series));
     expect([series.size, await problems()]).toEqual([2, expect.stringContaining("3 of its files were deleted")]);
@@ -136,10 +136,21 @@ describe("a restore to a time", () => {
   });
 });
 
+it("makes a new base backup when a database begins another history", async () => {
+  const { sim, pass, problems } = await start();
+  const readSeries = () => sim.volume("shop_log").backups.at(-1)?.log?.series;
+  const earlier = readSeries();
+  sim.disks.brokenLog = { hasNewHistory: true };
+  await pass(4);
+  expect(readSeries()).not.toBe(earlier);
+  expect(sim.volume("shop_db").backups.at(-1)?.stamp?.lineage).toBe(readSeries());
+  expect(await problems()).not.toContain("shop_");
+});
+
 it("reports a database that was emptied together with its log, and offers all commits until then", async () => {
   const { sim, operator, pass, problems } = await start();
   const shipped = sim.volume("shop_log").backups.at(-1)?.id;
-  sim.disks.missingFiles = 3;
+  sim.disks.brokenLog = { missingFiles: 3 };
   sim.disks.fileCount = 0;
   await pass(3);
   const reported = await problems();

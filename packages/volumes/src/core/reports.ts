@@ -15,7 +15,13 @@ export type Progress = z.infer<typeof Progress>;
 /**
  * The number of files in a log volume that were last written between two times, in whole seconds and including both.
  */
-export const NeededFiles = z.object({ files: count, fromMs: z.number(), untilMs: z.number() });
+export const NeededFiles = z.object({
+  files: count,
+  fromMs: z.number(),
+  untilMs: z.number(),
+  /** Identifies the history to which they belong, if the service names one. */
+  history: z.string().max(64).optional(),
+});
 export type NeededFiles = z.infer<typeof NeededFiles>;
 
 /** The newest snapshot of a series in a repository. The log in it has all commits until `atMs`. */
@@ -53,6 +59,8 @@ export const TaskResult = z
     setAside: z.array(z.string()),
     /** The number of needed files that have vanished from a log volume. */
     missingFiles: count,
+    /** Whether the service has begun another history in its log volume, which no backup of its data leads to. */
+    hasNewHistory: z.boolean(),
     /** By volume: when anything in its old copy was last changed. */
     changedMs: z.record(z.string(), count),
     /** The earlier snapshots that could not be uploaded, because they are missing or damaged. */

@@ -61,8 +61,8 @@ export interface LogShipment {
   /** Files that were last written before this time are deleted from the volume first. */
   readonly deleteBeforeMs?: number | undefined;
   /**
-   * From the last snapshot of the series. If some of them are gone, nothing is stored, and the result has only
-   * `missingFiles`.
+   * From the last snapshot of the series. If some of them are gone, or their history has ended, nothing is stored.
+   * The result then has only `missingFiles` or `hasNewHistory`.
    */
   readonly needed?: NeededFiles | undefined;
 }

@@ -14,6 +14,8 @@ import type { Work } from "../worker/work.ts";
 export const REQUEST_FILE = "keelson-replay";
 /** The file with which a service confirms that the volume is its log. A wrong path in `BackupLog=` must not delete a database's old files. */
 export const MARKER_FILE = "keelson-log";
+/** The service replaces a file with such a name when its log no longer continues the earlier data, as after `initdb`. */
+const HISTORY_PREFIX = "keelson-history-";
 /** What the service is still writing. It may vanish at any moment. */
 const TEMPORARY = "*.tmp";
 
@@ -26,8 +28,10 @@ export function listExclusions(path: string): string[] {
 export interface LogListing {
   /** A hash of the names, sizes and times of the files. */
   readonly digest: string;
-  /** The mtime of each file but the marker, rounded down to a second. */
+  /** The mtime of each file of the log itself, rounded down to a second. */
   readonly writtenMs: readonly number[];
+  /** A hash of the name of the history, if there is one. */
+  readonly history: string | undefined;
 }
 
 /** Lists the files that a snapshot would contain. */
@@ -44,11 +48,15 @@ export async function listLogFiles({ path }: View, signal: AbortSignal): Promise
   signal.throwIfAborted();
   const lines = Buffer.concat(chunks).toString("latin1").split("\0").sort();
   const writtenMs: number[] = [];
+  const histories: string[] = [];
   for (const line of lines) {
     const [, seconds, name] = /^\d+ (-?\d+)\S* (.*)$/s.exec(line) ?? [];
-    if (name !== undefined && name !== MARKER_FILE) writtenMs.push(1_000 * Number(seconds));
+    if (name === undefined || name === MARKER_FILE) continue;
+    if (name.startsWith(HISTORY_PREFIX)) histories.push(name);
+    else writtenMs.push(1_000 * Number(seconds));
   }
-  return { digest: hash("sha256", lines.join("\0")), writtenMs };
+  const history = histories.length === 0 ? undefined : hash("sha256", histories.sort().join("\0")).slice(0, 16);
+  return { digest: hash("sha256", lines.join("\0")), writtenMs, history };
 }
 
 /** Deletes the files that were last written before a time, and the directories that have been empty since then. */
@@ -59,6 +67,7 @@ export async function deleteOldFiles(volume: VolumeRef, beforeMs: number, work: 
   const options = ["-xdev", "-mindepth", "1", "-ignore_readdir_race"];
   const isOld = ["!", "-newermt", `@${Math.floor(beforeMs / 1_000) - 1}`];
   const isSpent = ["(", "!", "-type", "d", "-o", "-empty", ")"];
-  const exceptions = [MARKER_FILE, REQUEST_FILE].flatMap((name) => ["!", "-path", escapePattern(join(path, name))]);
+  const kept = [MARKER_FILE, REQUEST_FILE, `${HISTORY_PREFIX}*`];
+  const exceptions = kept.flatMap((pattern) => ["!", "-path", `${escapePattern(path)}/${pattern}`]);
   await runTool(["find", path, ...options, ...isOld, ...isSpent, ...exceptions, "-delete"], work.signal);
 }

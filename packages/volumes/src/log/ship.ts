@@ -49,15 +49,16 @@ export async function shipLog(
     const missingFiles = countMissing(listing.writtenMs, needed);
     if (missingFiles > 0) return { missingFiles };
   }
+  const { digest, history } = listing;
+  if (needed !== undefined && history !== needed.history) return { hasNewHistory: true };
 
-  const { digest } = listing;
   const flags = [`--tag=${checkId(series)}`, ...listExclusions(await realpath(volume.path))];
   if (inconsistency === undefined) flags.push(`--tag=${formatEndTag(commandStartMs)}`);
   // An inconsistent snapshot has no end tag, so a recovery would ignore it even though its files have proved complete.
   const hasRecovered = previous?.inconsistency !== undefined && inconsistency === undefined;
   const isUnchanged = previous?.digest === digest && !hasRecovered;
   const { snapshot, files, sizeBytes } = isUnchanged ? previous : await store({ ...volume, copy: view.path, flags });
-  const nextNeeded = describeNeeded(listing.writtenMs, deleteBeforeMs ?? 0);
+  const nextNeeded = { ...describeNeeded(listing.writtenMs, deleteBeforeMs ?? 0), history };
   const stored = { snapshot, files, sizeBytes, digest, inconsistency, needed: nextNeeded };
   return { snapshots: { [volume.id]: stored }, pauseMs: 0 };
 }

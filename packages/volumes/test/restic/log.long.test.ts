@@ -170,6 +170,15 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)(
       expect(await lab.sh("ls backups/log/snapshots")).toBe(stored);
     });
 
+    it("stores nothing if the service has begun another history, whose name never expires", async () => {
+      await inVolume("touch -d @1000 keelson-history-1");
+      const { needed } = await ship({ deleteBeforeMs: 2_000_000 });
+      expect(await listFiles(LOG)).toContain("keelson-history-1");
+      expect(await ship({ needed, deleteBeforeMs: 2_000_000 })).toMatchObject({ needed });
+      await inVolume("mv keelson-history-1 keelson-history-2");
+      expect(await tryToShip({ needed })).toEqual({ hasNewHistory: true });
+    });
+
     describe.each(["upload", "direct"] as const)("the route %s to S3", (route) => {
       const listReads = (requests: string[]) =>
         requests.filter((line) => /^GET [^?]*\/(snapshots|index|data)\//.test(line));

@@ -149,12 +149,18 @@ function recordTest({ change, operation, plan, nowMs }: Success, filesOnly: stri
 }
 
 /**
- * Handles a log from which files have vanished, and reports whether that is so. Its earlier backups keep those files.
- * The log begins a new lineage, and so gets a new base backup.
+ * Handles a log that no longer continues the backups of its data, and reports whether that is so. The log begins a new
+ * lineage, and so gets a new base backup. If files have vanished from it, its earlier backups keep them.
  */
 export function restartBrokenLog({ view, change, operation, plan, result, nowMs }: Success): boolean {
   const [log] = readVolumes(view, operation.volumes);
   const count = log === undefined || plan.log === undefined ? 0 : countMissingFiles(log, plan, result);
+  if (log !== undefined && result.hasNewHistory === true) {
+    change.updateVolumes([log.id], () => ({ loggedMs: nowMs }));
+    const end = { atMs: nowMs, isSuccess: true, message: "the service has begun a new log" };
+    change.put("operation", operation.id, { ...operation, end });
+    return true;
+  }
   if (log === undefined || count === 0) return false;
   const message = `${count} of its files ${count === 1 ? "was" : "were"} deleted`;
   const last = log.backups.findLast(isConsistent);
