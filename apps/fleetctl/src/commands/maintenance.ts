@@ -48,9 +48,19 @@ export async function setMaintenance(
     if (hosted.length === 0) throw new CommandError(`no service of the project ${target.name} has a host`);
     return hosted.map(({ name }) => name);
   });
+  const effect = state === "on" ? "visitors get the maintenance page" : "visitors reach the service";
+  const before = await listClosed(context);
   for (const name of new Set(chosen)) {
     await services.call("setMaintenance", { maintenance }, name);
-    io.out(`${name}: ${state === "on" ? "visitors get the maintenance page" : "visitors reach the service"}\n`);
+    io.out(`${name}: ${effect}\n`);
   }
+  const changed = before.symmetricDifference(await listClosed(context));
+  for (const name of changed.difference(new Set(chosen)))
+    io.out(`${name}: ${effect} too, because an unfinished deploy moves a host or a path between these services\n`);
   return 0;
+}
+
+async function listClosed({ services }: Context): Promise<Set<string>> {
+  const { services: all } = await services.call("listServices", {});
+  return new Set(all.filter(({ isInMaintenance }) => isInMaintenance).map(({ name }) => name));
 }

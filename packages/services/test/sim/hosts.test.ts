@@ -285,6 +285,17 @@ it.for(["shop-web", "shop-proxy"])("shows the page of %s while a deploy moves it
   expect(visit("shop.test")).toBe("the maintenance page");
 });
 
+it("ends the page of no other site while a deploy moves a path to that one", async () => {
+  const { user, finish, deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [WWW] }));
+  await setPage("shop-web", PAGE);
+  await setPage("shop-admin", PAGE);
+  const admin = define("admin", 2, { hosts: [WWW, ADMIN], behaviour: "fail" });
+  await finish(user.deploy([define("web", 1, { hosts: [SHOP] }), admin], { mayRevert: false }));
+  await setPage("shop-web", undefined);
+  expect([visit("shop.test"), visit("www.test")]).toEqual(["shop-web for all", "the maintenance page"]);
+});
+
 it("does not put a renamed site behind the password of an unrelated service", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));

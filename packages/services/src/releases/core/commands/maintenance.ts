@@ -9,7 +9,12 @@ import { listFinalRules } from "../../../gate/openings.ts";
 import { listHostRules } from "../../../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../../../traffic/core/host-settings.ts";
 
-/** Sets or ends the page of a service, and of those with which a deploy is exchanging its hosts. @throws ServiceError */
+/**
+ * Sets or ends the page of a service, also under a second name that it has during a rename. A service that may still get
+ * some of its visitors has to show a page too, which only a command for that service ends.
+ *
+ * @throws ServiceError
+ */
 export function planMaintenance(
   view: ServiceView,
   service: ServiceRecord,
@@ -24,8 +29,13 @@ export function planMaintenance(
   const next = new NextState(view, "command");
   next.update(name, { maintenance });
   const heirs = listHeirs(view, name, rules);
-  for (const other of listMembers(view, project))
-    if (heirs.includes(other.name) || overlap(listHosts(other, rules), hosts)) next.update(other.name, { maintenance });
+  for (const other of listMembers(view, project)) {
+    const places = listHosts(other, rules);
+    const isSameSite = places.length > 0 && places.every((place) => overlap([place], hosts));
+    const mayGetVisitors = heirs.includes(other.name) || overlap(places, hosts);
+    const needsPage = mayGetVisitors && maintenance !== undefined && other.maintenance === undefined;
+    if (isSameSite || needsPage) next.update(other.name, { maintenance });
+  }
   if (maintenance === undefined) forgetPages(next, project, hosts);
   return admit(next);
 }
