@@ -52,7 +52,7 @@ export interface SimService
   readonly text?: string;
   /** Makes it a container whose image declares these volumes. */
   readonly declared?: readonly string[];
-  /** Named volumes of that container, by mount point. */
+  /** Named volumes of that container, by mount point. A name may end in `:ro`. */
   readonly mounts?: Readonly<Record<string, string>>;
 }
 
@@ -78,7 +78,7 @@ export function proposalOf({
   const command = behaviour === "unpullable" ? "fail unpullable" : behaviour;
   const flags = Object.entries(mounts).map(
     ([target, volume], i) =>
-      `--volume=v${i},kind=host,source=/var/lib/rkt/volumes/${volume} --mount=volume=v${i},target=${target}`,
+      `--volume=v${i},kind=host,source=/var/lib/rkt/volumes/${volume.replace(/:ro$/, ",readOnly=true")} --mount=volume=v${i},target=${target}`,
   );
   const container =
     declared === undefined ? "" : `ExecStartPre=/rt-prepare image:${declared.join()} ${flags.join(" ")}\n`;

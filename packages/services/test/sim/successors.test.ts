@@ -178,3 +178,15 @@ it("destroys the successor of a global service that a rollback brings back", asy
   await shop.settle();
   expect(shop.operator.listServices().map(({ name }) => name)).toEqual(["shop-db"]);
 });
+
+it("still guards a volume that its service has made read-only, but not one that it has only ever read", async () => {
+  const reader = { ...DATABASE, name: "reports", mounts: { "/pg/data": "shop_db:ro" } };
+  const { shop } = await start([DATABASE, reader]);
+  await shop.deploy([{ ...DATABASE, mounts: reader.mounts }, reader]);
+  const moved = { ...DATABASE, mounts: { "/pg/data": "shop_new" } };
+  await expect(shop.deploy([moved, reader])).rejects.toThrow("left behind");
+  await expect(shop.deploy([{ ...DATABASE, declared: ["/pg"] }, reader])).rejects.toThrow("in /pg instead of /pg/data");
+  await expect(shop.deploy([reader], { isPruning: true })).rejects.toThrow("left behind");
+  await shop.deploy([DATABASE], { isPruning: true });
+  expect(shop.operator.listServices().map(({ name }) => name)).toEqual(["shop-db"]);
+});

@@ -117,9 +117,12 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     .filter((unit) => (view.fleet.unit(unit) ? !users.includes(unit) : volume.formerUsers?.includes(unit)))
     .sort();
   const readers = users.filter((unit) => mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit));
-  const writers = pinned
+  const present = pinned
     .filter((unit) => !formerUsers.includes(unit))
     .flatMap((unit) => describeWriter(view, unit, volume) ?? []);
+  // The data still belongs to a writer that has made its mount read-only, until another one takes over.
+  const frozen = volume.writers?.filter(({ unit }) => readers.includes(unit)) ?? [];
+  const writers = present.length > 0 ? present : frozen;
   // No pin names a removed volume, but a restore must know where its service is.
   const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);

@@ -95,18 +95,28 @@ function findHeld(view: ServiceView, name: string, before: readonly UnitOption[]
     const [, pin] = [...view.fleet.pins()].find(([, { created }]) => created.includes(path)) ?? [];
     return pin === undefined ? [] : { unit: replicaUnit(name, 1), path, machineId: pin.machineId };
   });
-  return [...own, ...inherited].filter(
-    ({ unit, path }) =>
-      before === undefined ||
-      unnamedVolumeTarget(path) !== undefined ||
-      listVolumes(before, unit).some((volume) => volume.path === path && volume.isWritable),
-  );
+  return [...own, ...inherited].filter((volume) => before === undefined || isUsedForData(view, volume, before));
+}
+
+/** A read-only mount counts if the service was the last to write to the volume. */
+function isUsedForData(view: ServiceView, volume: StoredVolume, options: readonly UnitOption[]): boolean {
+  if (unnamedVolumeTarget(volume.path) !== undefined) return true;
+  const mounts = listVolumes(options, volume.unit).filter(({ path }) => path === volume.path);
+  return mounts.some(({ isWritable }) => isWritable || recallLayout(view, volume) !== undefined);
+}
+
+/** Returns how a service has used a volume when it last wrote to it. */
+function findLayout(view: ServiceView, volume: StoredVolume, before: Revision | undefined): Layout | undefined {
+  const present = before && readLayout(before, volume.unit);
+  const isWritten = present?.volumes.some(({ path }) => path === volume.path) === true;
+  const isCurrent = isWritten || unnamedVolumeTarget(volume.path) !== undefined;
+  return (isCurrent ? present : undefined) ?? recallLayout(view, volume);
 }
 
 function findLosses(view: ServiceView, proposal: Proposal, before: Revision | undefined): Loss[] {
   const held = findHeld(view, proposal.name, before?.options);
   return held.flatMap((volume) => {
-    const layout = before === undefined ? recallLayout(view, volume) : readLayout(before, volume.unit);
+    const layout = findLayout(view, volume, before);
     const reason = explainLoss(volume, layout, proposal);
     // The name of a destroyed service may be used for another program, unless that has a new volume in place of the old one.
     const isReused =
@@ -119,7 +129,7 @@ function findLosses(view: ServiceView, proposal: Proposal, before: Revision | un
   });
 }
 
-/** Returns how a destroyed service has used a volume, unless it had given that up before. */
+/** Returns how the volume's record says that a service has last written to it, unless it has given that up. */
 function recallLayout(view: ServiceView, { unit, path, machineId }: StoredVolume): Layout | undefined {
   const records = [...view.all("volume").values()].filter((one) => one.machineId === machineId && !one.isRemoved);
   const writers = records.filter((one) => isWithin(path, one.path)).flatMap((one) => one.writers ?? []);
@@ -150,7 +160,7 @@ function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout
 function findOrphanLosses(view: ServiceView, orphan: string, { current, together = [] }: DataOptions): Loss[] {
   const before = current?.get(orphan);
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
-    const layout = before && readLayout(before, volume.unit);
+    const layout = findLayout(view, volume, before);
     const hasWritten = ({ name }: Heir) => writes({ name, options: current?.get(name)?.options ?? [] }, volume.path);
     const writers = together.filter((heir) => writes(heir, volume.path));
     if (writers.length === 0) return { ...volume, reason: "would be left behind" };
