@@ -296,6 +296,16 @@ it("ends the page of no other site while a deploy moves a path to that one", asy
   expect([visit("shop.test"), visit("www.test")]).toEqual(["shop-web for all", "the maintenance page"]);
 });
 
+it("returns the target of a redirect together with the code that has last run", async () => {
+  const { user, finish, deploy, visit } = await start();
+  const redirects = [{ scope: SHOP, to: "https://www.test", status: 308 as const }];
+  await deploy(define("web", 1, { hosts: [WWW, SHOP], redirects }));
+  await finish(user.call("scale", { replicas: 0 }, "shop-web"));
+  await deploy(define("web", 2, { hosts: [SHOP], behaviour: "fail" }));
+  await finish(user.call("scale", { replicas: 1 }, "shop-web"));
+  expect([visit("shop.test"), visit("www.test")]).toEqual(["https://www.test", "shop-web for all"]);
+});
+
 it("does not put a renamed site behind the password of an unrelated service", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));

@@ -10,9 +10,10 @@ import { addYielded, NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
-import { isSamePlace, type Place } from "../../traffic/core/host-settings.ts";
+import { buildRules, isSamePlace, type Place } from "../../traffic/core/host-settings.ts";
 import { namePort } from "../../traffic/core/moves.ts";
 import { listYielded } from "./earlier-settings.ts";
+import { findServing, listServing } from "./own-paths.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({
   ...spec,
@@ -64,7 +65,7 @@ export function findPutAside(view: ServiceView, { name, lastRun, wanted }: Servi
 }
 
 function adaptSpec(view: ServiceView, name: string, lastRun: Spec, present: Spec): Spec {
-  const settings = adaptSettings(view, name, lastRun.settings, present.settings);
+  const settings = adaptSettings(view, name, lastRun.settings, present);
   const isClosed = ({ target }: Settings["listeners"][number]) =>
     !settings.listeners.some((one) => one.target === target);
   const closed = lastRun.settings.listeners.filter(isClosed).map(namePort);
@@ -82,16 +83,24 @@ function keepOpen(present: Settings["listeners"], earlier: Settings["listeners"]
   });
 }
 
+/** Reports whether a deploy has replaced the hosts of the old code, which would be left without any if they stayed closed. */
+function hasOtherWayIn(then: Settings, { settings, published = [] }: Spec): boolean {
+  const served = listServing(buildRules("", settings));
+  if (served.length > 0) return served.some((place) => findServing(buildRules("", then), place) === undefined);
+  const hasPorts = settings.listeners.length + published.length > 0;
+  return hasPorts && keepOpen(settings.listeners, then.listeners).length === 0;
+}
+
 /**
  * The old code keeps its own hosts and restrictions, since the untried deploy has changed them only for the new code.
  * But it gets today's names and networks, and no host that was closed or belongs to another service by now.
  */
-function adaptSettings(view: ServiceView, name: string, then: Settings, now: Settings): Settings {
+function adaptSettings(view: ServiceView, name: string, then: Settings, present: Spec): Settings {
+  const now = present.settings;
   const { replicas, aliases, localNames, networks } = now;
   const others = view.listedServices().filter((other) => other.name !== name);
   const taken = others.flatMap(specsOf).flatMap(({ settings }) => settings.hosts);
-  // After a rename, the old code would otherwise be left without any host.
-  const isRenamed = now.hosts.some((place) => listEnclosing(then.hosts, place).length === 0);
+  const isRenamed = hasOtherWayIn(then, present);
   const isLost = (place: Place) =>
     taken.some((one) => isSamePlace(one, place)) || (!isRenamed && listEnclosing(now.hosts, place).length === 0);
   let own = then;
