@@ -4,6 +4,7 @@ import type { Revisions } from "@keelson/service-records/schemas";
 import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from "@keelson/service-records/schemas";
 import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
+import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration } from "../../core/revisions.ts";
 import { explainMisfit } from "../../gate/fit.ts";
@@ -95,7 +96,7 @@ export class RollbackTargets {
     const all = this.#listStates(service, given);
     const good = all.filter((one) => one.isGood && this.#read(name, one) !== undefined);
     const isGiven = ({ revision }: State) => revision === given;
-    const different = good.filter((one) => this.#differs(name, one));
+    const different = good.filter((one) => this.#differs(name, one) && !this.#isUnsound(name, one));
     const previous = different.findLast((one) => this.#fits(name, one)) ?? different.at(-1);
     const state = given === undefined ? previous : (good.findLast(isGiven) ?? all.findLast(isGiven));
     if (state === undefined) {
@@ -145,7 +146,7 @@ export class RollbackTargets {
     const listStates = (release: PastRelease) => [...this.#readStates(release)].filter(mayReturn);
     const candidates = this.#releases.filter((release) => {
       const states = listStates(release);
-      if (!release.hasSucceeded || states.some(([name, state]) => this.#hasFailed(name, state))) return false;
+      if (!release.hasSucceeded || states.some(([name, state]) => this.#isUnsound(name, state))) return false;
       const lacksMember = members.some(({ name }) => !states.some(([other]) => other === name));
       return lacksMember || states.some(([name, state]) => this.#differs(name, state));
     });
@@ -235,9 +236,15 @@ export class RollbackTargets {
     return isMigration({ runtime: wanted.runtime, settings: state.settings ?? wanted.settings });
   }
 
-  #hasFailed(name: string, state: State): boolean {
+  /**
+   * A deploy without replicas succeeds without trying its code. If that has failed since, a rollback passes over it. It
+   * does not try such code on a volume either, where the working replica would have to stop first.
+   */
+  #isUnsound(name: string, state: State): boolean {
     const record = this.#findRecord(name);
-    return record !== undefined && hasFailed(record, findReleasedCode(record, state));
+    const code = record && findReleasedCode(record, state);
+    if (record === undefined || code === undefined || hasRun(record, code)) return false;
+    return hasFailed(record, code) || (record.wanted.hasVolumes && wantsReplicas(record));
   }
 
   #fits(name: string, state: State): boolean {
