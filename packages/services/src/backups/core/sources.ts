@@ -7,7 +7,15 @@ import { type MachineId, quoteShellWord } from "@keelson/types";
 import { findProject } from "./code.ts";
 import { findRestoredSet, isLogGivenUp, type LoggedSet, readShippedSet } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
-import { chooseMoment, findLastBackup, isConsistent, limitReplay, type MomentQuery, toChoice } from "./moments.ts";
+import {
+  chooseMoment,
+  findLastBackup,
+  isConsistent,
+  limitReplay,
+  listCandidates,
+  type MomentQuery,
+  toChoice,
+} from "./moments.ts";
 import { formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
 // oxlint-disable-next-line no-restricted-globals -- it reads no clock
@@ -117,9 +125,8 @@ export function chooseBackups(view: ServiceView, query: Query, volumes: readonly
     others.every(({ backups }) => backups.some((other) => other.id === one.id && isUsable(other)));
   const areTogether =
     from === undefined && newest !== undefined && isShared(newest, () => true) && !isShared(newest, isConsistent);
-  const common = areTogether
-    ? others[0]?.backups.findLast((one) => one.atMs <= atMs && isShared(one, isConsistent))
-    : undefined;
+  const candidates = areTogether && others[0] !== undefined ? listCandidates(others[0], atMs) : [];
+  const common = candidates.findLast((one) => one.atMs <= atMs && isShared(one, isConsistent));
   const request = { ...query.request, backup: id ?? common?.id };
   // A volume that a service has given up changes machines with the others, whether or not it has the wanted backup.
   const isUsed = (volume: VolumeRecord) => listUsers(view, volume).length > 0;
