@@ -343,7 +343,10 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     await box.stop();
     await box.start("sh", "-c", "gosu postgres pg_resetwal $PGDATA && exec bash /pitr.sh");
     expect(await countAfter("true")).toBe(3);
-    expect(await countAfter("rm -r db/*")).toBe(4);
+    await box.stop();
+    await box.start("docker-entrypoint.sh", "postgres");
+    expect(await countAfter("true")).toBe(4);
+    expect(await countAfter("rm -r db/*")).toBe(5);
   });
 
   it("does not silently end the archiving that a database has configured", async () => {

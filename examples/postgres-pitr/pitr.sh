@@ -276,6 +276,11 @@ begin_history() {
   sync "$LOG"
 }
 
+# No replay gets past a server that has run without this script, or past pg_resetwal, which leaves the level "minimal".
+has_gap() {
+  [[ $(read_control 'wal_level setting') == minimal ]] || ! grep -qsF "' archive %p" "$PGDATA/postmaster.opts"
+}
+
 # An older copy of a database, such as an imported one, writes other segments under the same names. It needs an archive of its own.
 set_aside_foreign_log() {
   local newest record directory
@@ -299,8 +304,7 @@ prepare() {
   chmod 00700 "$PGDATA" || :
   if [[ -e $REQUEST ]]; then obey_request "$@"; fi
   set_aside_foreign_log
-  # No replay gets past pg_resetwal, which leaves this value, or past a server that has run with it.
-  if [[ $(read_control 'wal_level setting') == minimal ]]; then begin_history; fi
+  if has_gap; then begin_history; fi
   # After an import or a restore, the marker may name a segment of an abandoned history.
   if [[ $(find_needed_segment) ]]; then : >"$MARKER"; fi
   rm -rf "$SCRATCH"
