@@ -151,6 +151,11 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     const startMs = Date.now();
     await poll(() => sh("osctl status || :")).toContain("archiving is stalled");
     process.stdout.write(`the stalled archive was reported after ${Math.round((Date.now() - startMs) / 1_000)} s\n`);
+    // A stopped database cannot say that its archive is still incomplete.
+    await sh("fleetctl scale shop-db=0");
+    await awaitBackup("shop_log");
+    expect(await sh("osctl status || :")).toContain("archiving is stalled");
+    await sh("fleetctl scale shop-db=1");
     await inLog("chmod 700 */*/");
     await poll(() => sh("osctl status || :")).not.toContain("archiving is stalled");
   });

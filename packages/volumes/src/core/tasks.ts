@@ -65,6 +65,8 @@ export interface LogShipment {
    * The result then has only `missingFiles` or `hasNewHistory`.
    */
   readonly needed?: NeededFiles | undefined;
+  /** Why the last snapshot of the series is inconsistent. That holds until `BackupLogCommand=` has run again. */
+  readonly lastProblem?: string | undefined;
 }
 
 /** Asks the service to replay a restored log volume. The request is a file in that volume. */

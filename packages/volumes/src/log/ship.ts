@@ -18,7 +18,7 @@ type Store = (volume: VolumeRef & { readonly copy: string; readonly flags: reado
 
 export async function shipLog(
   { volumes, users }: Tasks["backup"],
-  { series, previous, deleteBeforeMs, needed }: LogShipment,
+  { series, previous, deleteBeforeMs, needed, lastProblem }: LogShipment,
   work: Work,
   store: Store,
 ): Promise<TaskResult> {
@@ -38,7 +38,7 @@ export async function shipLog(
   }
   const commandStartMs = Date.now();
   let inconsistency = isMarked ? undefined : NOT_MARKED;
-  for (const user of users) inconsistency = (await runLogCommand(user, work)) ?? inconsistency;
+  for (const user of users) inconsistency = (await runLogCommand(user, lastProblem, work)) ?? inconsistency;
 
   // A file that appears from now on may be missing in the snapshot. It is not in the digest either, so the next backup
   // stores it.

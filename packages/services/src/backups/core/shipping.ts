@@ -7,6 +7,7 @@ import type { LogShipment, TaskResult } from "@keelson/volumes/core";
 import { findProject, readCode } from "./code.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
+import { VANISHED } from "./off-site-checks.ts";
 import { DAY_MS, HOUR_MS, LOG_AGE_MS_MAX, LOG_INTERVAL_MS, MINUTE_MS } from "./policy.ts";
 import { conflicts, createOperation } from "./queue.ts";
 import { findAvailability } from "./recoverable.ts";
@@ -67,8 +68,9 @@ export function describeShipment(plan: Plan, [volume]: readonly VolumeRecord[]):
     digest: last.digest,
   };
   const { series, sinceMs } = plan.log;
-  const { needed } = volume.backups.findLast(({ log }) => log?.series === series) ?? {};
-  return { series, deleteBeforeMs: sinceMs - SKEW_MS, previous, needed };
+  const { needed, inconsistency } = volume.backups.findLast(({ log }) => log?.series === series) ?? {};
+  const lastProblem = inconsistency === VANISHED ? undefined : inconsistency;
+  return { series, deleteBeforeMs: sinceMs - SKEW_MS, previous, needed, lastProblem };
 }
 
 /** Returns how many files have vanished from a log volume since its last backup. */
