@@ -278,7 +278,8 @@ begin_history() {
 
 # No replay gets past a server that has run without this script, or past pg_resetwal, which leaves the level "minimal".
 has_gap() {
-  [[ $(read_control 'wal_level setting') == minimal ]] || ! grep -qsF "' archive %p" "$PGDATA/postmaster.opts"
+  local options=$PGDATA/postmaster.opts
+  [[ $(read_control 'wal_level setting') == minimal || ! -e $options || $(<"$options") != *"' archive %p"* ]]
 }
 
 # An older copy of a database, such as an imported one, writes other segments under the same names. It needs an archive of its own.
