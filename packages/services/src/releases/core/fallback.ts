@@ -54,8 +54,10 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
   const { good } = service;
   if (good === undefined || !hasRun(service, findCode(service, lastRun.revision))) return undefined;
   if (good.revision === lastRun.revision) return good;
-  if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
-  return adaptSpec(view, service.name, lastRun, good);
+  if (explainNoWayBack(view, service, lastRun) === undefined) return adaptSpec(view, service.name, lastRun, good);
+  // A rollback without replicas may have chosen code that has run earlier.
+  const isKnown = hasRun(service, findCode(service, good.revision));
+  return isKnown && explainNoWayBack(view, service, good) === undefined ? good : undefined;
 }
 
 /** Returns the code that has last run, if a service has accepted other code without trying it. */
