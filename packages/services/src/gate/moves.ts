@@ -34,7 +34,7 @@ export function noteMoves(next: NextState): void {
   for (const proposal of isDeploy || orphans.length > 0 ? next.proposals.values() : []) {
     const { name, wanted, good } = next.get(proposal.name);
     const gained = listClaims(name, wanted).filter(({ subject }) => !(good && findClaim(name, good, subject)));
-    const moves: Move[] = [];
+    const moves = listWatchedReplacements(next, name);
     for (const claim of gained) {
       const move = findMove(next, name, claim);
       if (move === undefined || (!isDeploy && !orphans.includes(move.from))) continue;
@@ -47,6 +47,17 @@ export function noteMoves(next: NextState): void {
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
     for (const move of moves) if (move.from !== name) forgetEarlierMove(next, move);
   }
+}
+
+/** An atomic deploy keeps the service that it replaces while it watches. A deploy that interrupts it goes on with that. */
+function listWatchedReplacements({ view }: NextState, name: string): Move[] {
+  const receiver = view.listedService(name);
+  if (!isLive(receiver)) return [];
+  return listMoves(receiver).filter((move) => {
+    const orphan = view.listedService(move.from);
+    const isKept = move.isReplacing === true && isLive(orphan) && isAskedFor(orphan.wanted, move);
+    return isKept && !listOpenMoves(receiver).includes(move);
+  });
 }
 
 /**
