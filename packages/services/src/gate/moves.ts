@@ -1,7 +1,6 @@
 // A deploy can move a host, a port or an alias to another service. The first service keeps it until the second one has
 // run, and for good if that fails, because otherwise nobody would answer there.
 import { ACCESS_KINDS, listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import type { ServiceView } from "@keelson/service-records/core";
 import {
   type DeploymentRecord,
   LIST_MAX,
@@ -15,7 +14,7 @@ import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { exceeds } from "../traffic/core/access/access-lists.ts";
-import { listHostRules } from "../traffic/core/host-rules.ts";
+import { hasOldReplicas, listHostRules, readWays } from "../traffic/core/host-rules.ts";
 import { buildRules, isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
@@ -83,33 +82,44 @@ function forgetEarlierMove(next: NextState, { from, subject }: Move): void {
   if (moves.length < earlier.length) next.update(from, { wanted: amend(wanted, wanted.settings, { moves }) });
 }
 
-function findMove({ view }: NextState, receiver: string, { subject }: Claim): Move | undefined {
+function findMove(next: NextState, receiver: string, { subject }: Claim): Move | undefined {
+  const { view } = next;
   const records = view.listedServices().filter(isLive);
   // A deploy that replaces an unfinished one continues its moves.
   const begun = records.flatMap(listOpenMoves).find((move) => move.subject === subject);
-  if (begun?.host !== undefined) return { ...begun, host: copyRule(view, begun.from, begun.host) ?? begun.host };
+  if (begun?.host !== undefined)
+    return { ...begun, host: copyRule(view.listedServices(), begun.from, begun.host) ?? begun.host };
   if (begun !== undefined) return begun;
   for (const record of records) {
     const { name, wanted, good = wanted } = record;
     const { place, listener, alias } = (name === receiver ? undefined : findClaim(name, good, subject)) ?? {};
     if ((place ?? listener ?? alias) === undefined) continue;
     const redirect = place && good.settings.redirects?.find(({ scope }) => isSamePlace(scope, place));
-    const host = place && copyRule(view, name, { ...place, redirect });
+    const host = place && copyRule(applyOwnDeploy(next, record), name, { ...place, redirect });
     const lists = listener && readExposure(view, record, listHostRules(records)).hosts;
     if (place === undefined || host !== undefined) return { subject, from: name, host, listener, lists, alias };
   }
   return undefined;
 }
 
+/** Returns all services as they are when only one of them has begun its deploy, whose lists then apply. */
+function applyOwnDeploy(next: NextState, giver: ServiceRecord): readonly ServiceRecord[] {
+  const all = next.view.listedServices();
+  if (!next.proposals.has(giver.name)) return all;
+  const admitted = hasOldReplicas(giver) ? giver.admitted : undefined;
+  const begun = { ...next.get(giver.name), ways: readWays(giver), admitted };
+  return all.map((record) => (record === giver ? begun : record));
+}
+
 type MovedHost = NonNullable<Move["host"]>;
 
 /** Returns the rule with which a service answers at a place, including the lists that it inherits. */
 function copyRule(
-  view: ServiceView,
+  records: readonly ServiceRecord[],
   service: string,
   place: Place & Pick<MovedHost, "redirect">,
 ): MovedHost | undefined {
-  const rules = listHostRules(view.listedServices());
+  const rules = listHostRules(records);
   const rule = rules.find((one) => one.service === service && isSamePlace(one, place));
   if (rule === undefined) return undefined;
   const access = resolveAccess(rules, place);

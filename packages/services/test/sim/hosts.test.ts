@@ -306,6 +306,37 @@ it("returns the target of a redirect together with the code that has last run", 
   expect([visit("shop.test"), visit("www.test")]).toEqual(["https://www.test", "shop-web for all"]);
 });
 
+const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
+
+it("protects the path of new code on a host that it keeps because a move has failed", async () => {
+  const { deploy, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("web", 2, GUARDED), define("site", 1, { hosts: [SHOP], behaviour: "fail" }));
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+});
+
+it.for([
+  ["all hosts", { hosts: [WWW], logins: [ANN] }],
+  ["a path", GUARDED],
+] as const)("applies a new list for %s on a host that waits for its next service", async ([, settings]) => {
+  const { sim, user, deploy, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await user.deploy([define("web", 2, settings), define("site", 1, { hosts: [SHOP], minReadyMs: 60_000 })]);
+  expect(visit("shop.test", "/admin")).toBe("shop-web for ann");
+  await sim.fleet.run(30_000);
+  expect([await user.listRunning("web"), visit("shop.test", "/admin")]).toEqual([["v2"], "shop-web for ann"]);
+  await user.settle();
+  expect(visit("shop.test", "/admin")).toBe("shop-site for all");
+});
+
+it("applies a new list on a dropped path whose host belongs to another service", async () => {
+  const { user, deploy, visit } = await start();
+  const web = define("web", 1, { hosts: [SHOP] });
+  await deploy(web, define("admin", 1, { hosts: [ADMIN] }));
+  await user.deploy([web, define("admin", 2, { hosts: [WWW], logins: [ANN] })]);
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-admin for ann"]);
+});
+
 it("does not put a renamed site behind the password of an unrelated service", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));

@@ -17,6 +17,7 @@ import { type ServiceRecord, type Spec, specsOf, type Ways } from "@keelson/serv
 import { findCode, hasRun } from "../../core/revisions.ts";
 import { admitBoth, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
+import { applyDropped, type Dropping, listDroppedPaths, listDroppedRules } from "./dropped-hosts.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
 
@@ -159,24 +160,6 @@ function listLimits(record: ServiceRecord) {
   return [readAdmitted(record), ...listYielded(record)].filter((table) => table !== undefined);
 }
 
-/** Returns the rules of the hosts that a deploy drops, with the lists that it has for all hosts of their service. */
-function listDroppedRules(record: ServiceRecord): HostRule[] {
-  if (!isOnTrial(record)) return [];
-  const old = readWays(record);
-  const { hosts, logins = [], allowedClients = [] } = record.wanted.settings;
-  const isGeneral = ({ scope }: { readonly scope?: Place | undefined }) => scope === undefined;
-  if (![...logins, ...allowedClients].some(isGeneral)) return [];
-  return buildRules(record.name, {
-    ...old,
-    hosts: old.hosts.filter((place) => !hosts.some((one) => isSamePlace(one, place))),
-    logins: [...logins.filter(isGeneral), ...(old.logins ?? []).filter((one) => !isGeneral(one))],
-    allowedClients: [
-      ...allowedClients.filter(isGeneral),
-      ...(old.allowedClients ?? []).filter((one) => !isGeneral(one)),
-    ],
-  });
-}
-
 /** Returns the rules of all hosts and paths. */
 export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   const ways = listWays(records)
@@ -188,15 +171,24 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
     byName.get(rule.service)?.wanted.amendments?.hosts.some((one) => isSamePlace(one, rule)) === true &&
     ways.some((way) => way.service !== rule.service && isSamePlace(way, rule));
   const wanted = listWantedRules(records).filter((rule) => !isWaiting(rule));
-  const dropped = records.flatMap(listDroppedRules);
+  const dropped = records
+    .filter(isOnTrial)
+    .flatMap((one) => listDroppedRules(one.name, readWays(one), one.wanted.settings));
+  const droppedPaths = records.flatMap(({ name, wanted }) => listDroppedPaths(name, wanted.settings, ways));
   const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
   const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
-  const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
+  const places = listPlaces([...ways, ...wanted, ...droppedPaths, ...[...limits.values()].flat(2)]);
 
   for (const [host, own] of Map.groupBy(places, (place) => place.host)) {
     const names = [host, toWildcard(host)];
     const select = (all: readonly HostRule[]) => all.filter((rule) => names.includes(rule.host));
-    const lists = { ways: select(ways), wanted: select(wanted), dropped: select(dropped), limits };
+    const lists = {
+      ways: select(ways),
+      wanted: select(wanted),
+      dropped: select(dropped),
+      droppedPaths: select(droppedPaths),
+      limits,
+    };
     let present = select([...rules.values()]);
     for (const place of own) {
       const rule = spellOut(place, lists);
@@ -244,10 +236,8 @@ export function listPlaces(rules: readonly Place[]): Place[] {
 }
 
 /** Everything that has a say in who is admitted. */
-interface Lists {
-  readonly ways: readonly HostRule[];
+interface Lists extends Dropping {
   readonly wanted: readonly HostRule[];
-  readonly dropped: readonly HostRule[];
   /** By service. */
   readonly limits: ReadonlyMap<string, ReturnType<typeof listLimits>>;
 }
@@ -262,6 +252,8 @@ function spellOut(place: Place, lists: Lists): HostRule | undefined {
     const [limit = {}] = listEnclosing(table, place);
     access = intersectAccess(access, limit);
   }
+  const isStaying = listEnclosing(lists.wanted, place)[0]?.service === owner.service;
+  if (!isStaying) access = applyDropped(access, owner, place, lists);
   access = applyWanted(access, owner, place, lists);
   return { ...owner, ...place, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
 }
@@ -273,7 +265,7 @@ function spellOut(place: Place, lists: Lists): HostRule | undefined {
 function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists): Access {
   const { ways, wanted } = lists;
   const [successor] = listEnclosing(wanted, place);
-  if (successor === undefined) return applyDropped(access, owner, place, lists);
+  if (successor === undefined) return access;
   const requested = resolveAccess(wanted, place);
   if (successor.service === owner.service) {
     // A new list replaces one of the same service, but not the list of a path below it.
@@ -297,19 +289,6 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
 
 const isSameGuard = (a: HostRule | undefined, b: HostRule | undefined, heir: HostRule): boolean =>
   a !== undefined && a.service === b?.service && a.service !== heir.service && isSamePlace(a, b);
-
-/**
- * The new lists replace those of a host that is dropped, also for the paths that inherit them. They do not replace those
- * of a path that has fallen to it.
- */
-function applyDropped(access: Access, owner: HostRule, place: Place, { ways, dropped }: Lists): Access {
-  const findDropped = (way: HostRule) => dropped.find((one) => one.service === way.service && isSamePlace(one, way));
-  const rules = ways.map((way) => findDropped(way) ?? way);
-  const findNew = (kind: AccessKind) => dropped.find((one) => one === findGuard(rules, place, kind));
-  const requested = { logins: findNew("logins")?.logins, allowedClients: findNew("allowedClients")?.allowedClients };
-  const isOwnList = place.prefix === owner.prefix && isSameAccess(access, resolveWithSimilar(ways, place));
-  return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
-}
 
 /** Reports whether other rules already lead the same visitors to the same service. */
 const isImplied = (rule: HostRule, rules: readonly HostRule[]): boolean =>
