@@ -27,15 +27,25 @@ function createShipment(
   return [{ ...facts, cause: "schedule", stamp: { lineage: series }, log: span }];
 }
 
+/**
+ * The state tells histories apart by the times of their backups. A series that has ended before a restore or an undo
+ * can therefore only grow up to the backup which that has returned to.
+ */
+function limitEnd({ atMs }: LogEnd, replaced: VolumeRecord["replaced"]): number {
+  if (replaced === undefined || atMs > replaced.atMs) return atMs;
+  const { lastBackupMs = 0 } = replaced;
+  return atMs >= lastBackupMs ? lastBackupMs : 0;
+}
+
 /** Lets the last backup of a series stand for those that have replaced it. */
 function extend(view: ServiceView, { replaced }: VolumeRecord, last: Backup, end: LogEnd | undefined): Backup {
   const log = last.log && { ...last.log, isOpen: true, isFound: end === undefined ? last.log.isFound : true };
-  // The state knows how a series has ended before a restore or an undo, and it tells histories apart by that time.
-  if (end === undefined || end.atMs <= Math.max(last.atMs, replaced?.atMs ?? 0)) return { ...last, log };
+  const atMs = end === undefined ? last.atMs : limitEnd(end, replaced);
+  if (end === undefined || atMs <= last.atMs) return { ...last, log };
   // Other code may have run since, which only the timeline knows.
   const project = last.stamp?.release && view.get("saved", last.stamp.release)?.project;
   const hasTimeline = project !== undefined && view.get("timeline", project) !== undefined;
-  return { ...last, log, atMs: end.atMs, stamp: hasTimeline ? { lineage: end.series } : last.stamp };
+  return { ...last, log, atMs, stamp: hasTimeline ? { lineage: end.series } : last.stamp };
 }
 
 /** The state may know a series only from an earlier location, where it has stopped growing. */
