@@ -1,6 +1,6 @@
 // The script of examples/postgres-pitr with a real PostgreSQL. The tests play Keelson's part: they copy the volumes and write the request.
 import { setTimeout as sleep } from "node:timers/promises";
-import { postgresPrograms, scaled } from "@keelson/testkit";
+import { eventually, postgresPrograms, scaled } from "@keelson/testkit";
 import { afterEach, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { LAYOUTS, type Major, PostgresBox } from "../harness/postgres-box.ts";
@@ -149,6 +149,33 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     await sql(`CREATE TABLESPACE space LOCATION '${directory}'`);
     await sql("ALTER TABLE t SET TABLESPACE space");
     await archive(2);
+    expect(await recover("end")).toBe("1 2");
+  });
+
+  it("reaches the times around a record that fills several segments", async () => {
+    await begin();
+    await archive(2);
+    const before = await readTime();
+    await sql("SELECT pg_logical_emit_message(false, 'large', repeat('x', 60000000)) IS NULL");
+    await eventually(async () => (await box.sh(SEGMENTS)).split("\n").length >= 4);
+    // The script compares the times of the files in whole seconds.
+    await box.sh(`touch -d '2 seconds ago' $(${SEGMENTS})`);
+    await insert(3);
+    const after = await readTime();
+    await archive(4);
+    expect(await recover(after)).toBe("1 2 3");
+    await box.sh("touch shipped/*/*/*");
+    expect(await recover(before)).toBe("1 2");
+  });
+
+  it("replays a prepared transaction that the settings in the backup do not allow", async () => {
+    await begin();
+    await sql("ALTER SYSTEM SET max_prepared_transactions = 10");
+    await box.stop();
+    await box.start();
+    await sql("BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'two'");
+    await sql("COMMIT PREPARED 'two'");
+    await flush();
     expect(await recover("end")).toBe("1 2");
   });
 

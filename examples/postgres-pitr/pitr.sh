@@ -132,15 +132,22 @@ list_segments() {
   done
 }
 
-# Prints the records of one or two archived segments, one on each line. Further arguments are flags for pg_waldump.
+# Prints the records of consecutive archived segments, one on each line. The first argument is empty, or a flag for pg_waldump.
 read_records() {
   local file names=()
   rm -f "$SCRATCH"/0*
-  for file in "$1" ${2:+"$2"}; do
+  for file in "${@:2}"; do
     names+=("$(basename "$file" .zst)")
-    zstd -dcq "$file" >"$SCRATCH/${names[-1]}" || return
+    zstd -dcq "$file" >"$SCRATCH/${names[-1]}" || return 2
   done
-  TZ=UTC pg_waldump --path="$SCRATCH" "${@:3}" "${names[@]}"
+  TZ=UTC pg_waldump --path="$SCRATCH" ${1:+"$1"} "${names[0]}" "${names[-1]}"
+}
+
+# Succeeds if segments can be unpacked, but contain no whole record. One record can fill up to 64 of them.
+is_inside_record() {
+  local status=0
+  read_records --limit=1 "$@" >/dev/null 2>&1 || status=$?
+  ((status == 1 && $# <= 65))
 }
 
 # Prints the position of a record in the log.
@@ -178,7 +185,7 @@ require_end_of_log() {
 # PostgreSQL's own recovery_target_time does not fit. It fails if nothing was committed later, and cannot tell that from a gap in the log. It also
 # goes on until the next commit, by which time DROP DATABASE has deleted its files.
 choose_target() {
-  local until=$1 segments file previous='' later=() record is_included=on is_intact found='' timeline
+  local until=$1 segments file earlier=() later=() window=() record is_included=on is_intact found='' timeline
   segments=$(list_segments)
   if [[ ! $segments ]]; then
     require_end_of_log
@@ -190,20 +197,26 @@ choose_target() {
   fi
   # A segment that was archived before the time is needed as a whole. Only the later ones have to be searched.
   while read -r file; do
-    if ((${#later[@]} == 0)) && [[ $until == end || $file -ot $SCRATCH/limit ]]; then previous=$file; else later+=("$file"); fi
+    if ((${#later[@]} == 0)) && [[ $until == end || $file -ot $SCRATCH/limit ]]; then earlier+=("$file"); else later+=("$file"); fi
   done <<<"$segments"
+  while ((${#earlier[@]} > 1)) && is_inside_record "${earlier[-1]}"; do
+    later=("${earlier[-1]}" "${later[@]}")
+    unset 'earlier[-1]'
+  done
   timeline=$(basename "${segments##*$'\n'}" | cut -c 1-8)
-  if [[ $previous ]]; then
-    record=$(read_records "$previous" '' | tail -n 1) || fail "$previous is damaged"
+  if ((${#earlier[@]} > 0)); then
+    window=("${earlier[-1]}")
+    record=$(read_records '' "${earlier[-1]}" | tail -n 1) || fail "${earlier[-1]} is damaged"
   else
     # Even if no commit is needed, the replay has to prove that nothing is missing before this segment.
-    record=$(read_records "${later[0]}" '' --limit=1) || fail "${later[0]} is damaged"
+    record=$(read_records --limit=1 "${later[0]}") || fail "${later[0]} is damaged"
     is_included=off
   fi
   for file in "${later[@]}"; do
-    # A record can begin in the previous segment.
+    # A record can begin in an earlier segment.
+    window+=("$file")
     is_intact=yes
-    read_records "${previous:-$file}" "$file" --rmgr=Transaction >"$SCRATCH/records" || is_intact=
+    read_records --rmgr=Transaction "${window[@]}" >"$SCRATCH/records" || is_intact=
     found=$(awk -v limit="${until%Z}" '
       match($0, /[0-9]+-[0-9]+-[0-9]+ [0-9:]+\.[0-9]+ UTC/) {
         if (substr($0, RSTART, 23) > limit) { is_complete = 1; exit }
@@ -212,8 +225,9 @@ choose_target() {
       END { print (is_complete ? "+" : "-") last }' "$SCRATCH/records")
     if [[ ${found:1} ]]; then record=${found:1} is_included=on; fi
     if [[ $found == +* ]]; then break; fi
+    if [[ ! $is_intact && $file != "${later[-1]}" ]] && is_inside_record "${window[@]}"; then continue; fi
     [[ $is_intact ]] || fail "$file is damaged, or the segment before it is missing"
-    previous=$file
+    window=("$file")
   done
   # Only a commit after the time proves that the rest of the log is not needed.
   if [[ $found != +* ]]; then require_end_of_log; fi
@@ -225,15 +239,17 @@ has_left_timeline() { (($(read_control "Latest checkpoint's TimeLineID") > $1));
 
 # Replays the log up to a target, in a server that no client can reach. The settings are only flags, so no later start or backup inherits them.
 replay() {
-  local position=$1 is_included=$2 timeline=$3 server
+  local position=$1 is_included=$2 timeline=$3 server prepared
   shift 3
   if has_left_timeline "$timeline"; then return; fi
+  # The limit may have been raised after the backup, and the log does not bring that setting back.
+  prepared=$(read_setting max_prepared_transactions "$@")
   touch "$PGDATA/recovery.signal"
   # Other tools leave their recovery settings in the configuration. They must be cleared before the target is set.
   "$@" -c listen_addresses= -c unix_socket_directories="$SCRATCH" -c hot_standby=off -c logging_collector=off \
     -c recovery_target= -c recovery_target_name= -c recovery_target_time= -c recovery_target_xid= \
     -c recovery_min_apply_delay=0 -c recovery_end_command= -c archive_cleanup_command= \
-    -c archive_mode=on -c archive_command= \
+    -c archive_mode=on -c archive_command= -c max_prepared_transactions=$((prepared + 1000)) \
     -c restore_command="bash '$SELF' restore %f %p" -c recovery_target_lsn="$position" -c recovery_target_inclusive="$is_included" \
     -c recovery_target_timeline="$timeline" -c recovery_target_action=promote &
   server=$!
@@ -288,7 +304,7 @@ set_aside_foreign_log() {
   newest=$(list_segments | tail -n 1)
   [[ $newest ]] || return 0
   # A damaged archive must not keep the database from starting.
-  record=$(read_records "$newest" '' | tail -n 1) || return 0
+  record=$(read_records '' "$newest" | tail -n 1) || return 0
   if has_record "$record" "$(basename "$newest" | cut -c 1-8)"; then return; fi
   directory=$(locate_archive)
   say "$directory has changes that this database lacks, so a new archive begins"
