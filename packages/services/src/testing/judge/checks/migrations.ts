@@ -3,7 +3,7 @@ import type { Cluster } from "../cluster.ts";
 import { isJob } from "../file.ts";
 import type { Ledger } from "../ledger.ts";
 import type { Check, Model, Typed } from "../model.ts";
-import type { Unit } from "../observation.ts";
+import { isServing, type Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
 import { hasFlag, type Service } from "../script.ts";
 
@@ -74,6 +74,9 @@ export class MigrationCheck implements Check {
       if (migration === undefined && pending !== undefined) schemas.add(pending.version);
     }
     if (migration === undefined) return;
+    // A command that nobody has waited for may have ended meanwhile.
+    for (const [service, version] of this.#lastRun)
+      if (isServing(before, service)) this.#fallbacks.set(service, version);
     // A deploy that replaces an unfinished one has the same fallbacks, even if their replicas are not running now.
     for (const [service, version] of pending === undefined ? [] : this.#fallbacks)
       if (this.#schemas.get(`${service} ${version}`)?.has(pending?.version ?? 0))

@@ -21,6 +21,8 @@ interface Expectation {
   hasNewerCode?: boolean;
   /** Whether the user has asked not to revert its last deploy. */
   isLeftAlone?: boolean;
+  /** Whether that was so for any deploy since it last served. */
+  wasLeftAlone?: boolean;
 }
 
 const countWanted = ({ stopped, wanted }: ServiceEntity): number => stopped?.replicas ?? wanted;
@@ -44,6 +46,9 @@ export class ReplicaCheck implements Check {
     const named = words.length === 0 ? all : words;
     for (const name of listDoomed(typed)) this.#expectations.delete(name);
     for (const service of command.file) {
+      // A rollback that nobody has waited for may have destroyed it.
+      const phase = before.services.get(service.name)?.phase;
+      if (phase === undefined || phase === "destroying") this.#expectations.delete(service.name);
       const expected = this.#expect(service.name);
       // The last version is taken to fit the migration of the next release. For a later one, it must still be serving.
       if (expected.hasNewerCode && needsMigration(service) && listReplicas(before, service.name).length === 0)
@@ -53,6 +58,7 @@ export class ReplicaCheck implements Check {
       if (count !== undefined) expected.counts?.push(count);
       expected.isStopped = false;
       expected.isLeftAlone = hasFlag(command, "no-revert");
+      expected.wasLeftAlone ||= expected.isLeftAlone;
     }
     if (verb === "scale") this.#noteScaling(readWord(command, 0), Number(readWord(command, 1)));
     // A start also starts the services that the named ones need.
@@ -85,6 +91,7 @@ export class ReplicaCheck implements Check {
       expected.counts = [countWanted(status)];
       expected.fallback = listReplicas(now, name)[0]?.version;
       expected.hasNewerCode = false;
+      expected.wasLeftAlone = false;
     }
   }
 
@@ -102,7 +109,7 @@ export class ReplicaCheck implements Check {
     const expected = this.#expect(name);
     expected.counts = [count];
     // The user has kept the failed code on the data, which the earlier code may no longer fit.
-    const hasStayedOnData = expected.isLeftAlone && expected.hasNewerCode && this.#model.listFiles(name).some(hasData);
+    const hasStayedOnData = expected.wasLeftAlone && this.#model.listFiles(name).some(hasData);
     if (count === 0 && hasStayedOnData) expected.fallback = undefined;
   }
 
