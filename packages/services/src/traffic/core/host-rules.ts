@@ -142,16 +142,17 @@ export function listListenerRules(records: readonly ServiceRecord[], hosts: read
   return rules.filter(isUsable).sort((a, b) => a.port - b.port);
 }
 
-const listYielded = (record: ServiceRecord) => specsOf(record).flatMap((spec) => readYielded(spec));
+const listYielded = (record: ServiceRecord) => specsOf(record).flatMap((spec) => readYielded(record, spec));
 
-/** At a place that the service has itself, its own lists have the present passwords. */
-function readYielded({ amendments, settings }: Spec): (Place & Access)[][] {
+/** At a place that the service has itself, its present lists have the present users and passwords. */
+function readYielded(record: ServiceRecord, { amendments, settings }: Spec): (Place & Access)[][] {
   if (amendments?.yielded === undefined) return [];
   const own = buildRules("", settings);
-  const renew = (limit: Place & Access) =>
-    own.some((rule) => isSamePlace(rule, limit))
-      ? { ...limit, ...intersectAccess(limit, resolveAccess(own, limit)) }
-      : limit;
+  const renew = (limit: Place & Access) => {
+    if (!own.some((rule) => isSamePlace(rule, limit))) return limit;
+    const admitted = readAdmitted(record)?.find((one) => isSamePlace(one, limit));
+    return { ...limit, ...intersectAccess(limit, admitted ?? resolveAccess(own, limit)) };
+  };
   return [amendments.yielded.map(renew)];
 }
 
