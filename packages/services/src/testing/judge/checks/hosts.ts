@@ -68,6 +68,8 @@ export class HostCheck implements Check {
     const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
     this.#invite(combineRules(command.file, before));
     this.#invite(combineRules(command.file, before, doomed));
+    // A path that still has its own users already inherits the new addresses, and the other way round.
+    for (const service of command.file) this.#invite(combineRules([service], before).filter(hasList));
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
     const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
     this.#invite(combineRules(onPresentHosts, before).filter(hasList));
