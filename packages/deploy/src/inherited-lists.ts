@@ -1,5 +1,5 @@
 // The cluster sees only the services that a command sends. It cannot know that the rest of their file protects them.
-import { listInheritedLists, listShieldedPaths } from "@keelson/services/definition";
+import { type DeployedPlace, listGaps } from "@keelson/services/definition";
 import { DeployError } from "./host.ts";
 import { KEY_TABLE } from "./key-table.ts";
 import { takeServiceKeys } from "./service-keys.ts";
@@ -20,11 +20,9 @@ interface AccessRow {
   readonly networks?: readonly string[];
 }
 
-const COLUMNS = { logins: "users", allowedClients: "networks" } as const;
-
 /**
- * Checks that the cluster already has each list that one of the `sent` services inherits from the other ones, and
- * each restricted path that those take out of its new hosts.
+ * Checks that the `sent` services admit nobody whom the whole file refuses. They may inherit a list from the other
+ * services, or leave a restricted path to one of them.
  *
  * @param specs all services of the file, by their names in the cluster
  * @throws DeployError
@@ -35,28 +33,24 @@ export function checkInheritedLists(
   existing: readonly DeployedLists[],
 ): void {
   const settings = new Map(Array.from(specs, ([name, spec]) => [name, readSettings(spec)]));
-  for (const { kind, service, place, from, covers } of listInheritedLists(settings)) {
-    if (!sent.includes(service) || sent.includes(from.service)) continue;
-    const guard = existing.find(({ name }) => name === from.service);
+  for (const { service, place, kind, isOwn, missing } of listGaps(settings, sent, existing.flatMap(listPlaces))) {
+    if (!isOwn)
+      throw new DeployError(
+        `${place} would lead to ${service} without its restrictions, because the cluster does not have that path of ${missing} yet. Deploy ${missing} too`,
+      );
+    const guard = existing.find(({ name }) => name === missing);
     // A server of version 0.5.0 reports no lists.
-    const isUnknown = guard !== undefined && guard.release === undefined && guard.access === undefined;
-    const deployed = guard?.access?.find((row) => row.place === from.place)?.[COLUMNS[kind]];
-    if (isUnknown || (deployed !== undefined && covers(deployed))) continue;
+    if (guard !== undefined && guard.release === undefined && guard.access === undefined) continue;
     throw new DeployError(
-      `${place} of ${service} inherits ${KEY_TABLE[kind].key}= from ${from.service}, but the cluster does not have that list yet. Deploy ${from.service} too, or give ${service} a list of its own`,
+      `${place} of ${service} inherits ${KEY_TABLE[kind].key}= from ${missing}, but the cluster does not have that list there yet. Deploy ${missing} too, or give ${service} a list of its own`,
     );
   }
-  const isServed = (service: string, place: string) => {
-    const { endpoints = [] } = existing.find(({ name }) => name === service) ?? {};
-    return endpoints.includes(`http://${place}`) || endpoints.includes(`https://${place}`);
-  };
-  for (const { service, place, outer } of listShieldedPaths(settings)) {
-    if (!sent.includes(outer.service) || sent.includes(service)) continue;
-    if (isServed(service, place) || isServed(outer.service, outer.place)) continue;
-    throw new DeployError(
-      `${place} would lead to ${outer.service} without its restrictions, because the cluster does not have that path of ${service} yet. Deploy ${service} too`,
-    );
-  }
+}
+
+function listPlaces({ name: service, access = [], endpoints = [] }: DeployedLists): DeployedPlace[] {
+  const hosts = endpoints.flatMap((url) => /^https?:\/\/(.*)/.exec(url)?.[1] ?? []);
+  const open = hosts.filter((place) => !access.some((row) => row.place === place));
+  return [...access, ...open.map((place) => ({ place }))].map((row) => ({ ...row, service }));
 }
 
 /** Reads a copy, because reading edits a specification and adds its problems to it. */

@@ -58,3 +58,15 @@ it("refuses a new host without the service that restricts one of its paths", asy
   expect(select("shop-admin", "https://b.test/admin")).toHaveLength(1);
   expect(select("shop-web", "http://b.test")).toHaveLength(1);
 });
+
+it("refuses to lift the list of a path that the file moves to a service which is left out", async () => {
+  const specs = await readSpecs(SITE_WITH_ADMIN);
+  const access = [{ place: "b.test" }, { place: "b.test/admin", networks: ["192.0.2.1"] }];
+  expect(() => selectServices(specs, ["web"], [{ name: "shop-web", release: 1, access }])).toThrow("shop-admin too");
+});
+
+it("refuses a path that would inherit from an open one which the file no longer has", async () => {
+  const specs = await readSpecs(SITE.replace("a.test/api", "a.test/api/reports"));
+  const access = [{ place: "a.test", networks: ["192.0.2.1"] }, { place: "a.test/api" }];
+  expect(() => selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access }])).toThrow("shop-web too");
+});

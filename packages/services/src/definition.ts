@@ -42,4 +42,4 @@ export { isData, listMachinePaths, listUnnamedTargets, listVolumes, nameVolume, 
 export { proposeOneOff } from "./jobs/core/one-off.ts";
 export { parseSchedule } from "./jobs/core/parse-schedule.ts";
 export { secretFiles } from "./secrets/core/secret-files.ts";
-export { listInheritedLists, listShieldedPaths } from "./traffic/core/access/inheritance.ts";
+export { type DeployedPlace, listGaps } from "./traffic/core/access/inheritance.ts";

@@ -1,71 +1,77 @@
+// The services of one file can protect each other's paths. This finds what a deploy of only some of them would open.
 import {
   ACCESS_KINDS,
-  type Access,
   type AccessKind,
   findGuard,
+  type HostRule,
   listEnclosing,
   resolveAccess,
 } from "@keelson/proxy/core";
 import type { Ways } from "@keelson/service-records/schemas";
-import { buildRules, formatPlace } from "../host-settings.ts";
-import { dropOpenList, exceeds, isCovered } from "./access-lists.ts";
+import { listPlaces } from "../host-rules.ts";
+import { buildRules, formatPlace, isSamePlace } from "../host-settings.ts";
+import { dropOpenList, isWider } from "./access-lists.ts";
 
-/** A list that a path takes from another service. Both places are written as `HOST[/PREFIX]`. */
-export interface InheritedList {
-  readonly kind: AccessKind;
+/** Who reaches a service at a place in the cluster. The place is written as `HOST[/PREFIX]`. */
+export interface DeployedPlace {
   readonly service: string;
   readonly place: string;
-  readonly from: { readonly service: string; readonly place: string };
-  /** Reports whether another list of that kind, with users' names or networks, admits nobody else. */
-  readonly covers: (list: readonly string[]) => boolean;
+  readonly users?: readonly string[] | undefined;
+  readonly networks?: readonly string[] | undefined;
 }
 
-function covers({ logins = [], allowedClients = [] }: Access, kind: AccessKind, list: readonly string[]): boolean {
-  if (kind === "logins") return list.every((name) => logins.some(({ user }) => user === name));
-  return list.every((network) => isCovered(network, allowedClients));
+/** A place at which a service would admit visitors whom its file refuses. */
+export interface Gap {
+  readonly service: string;
+  readonly place: string;
+  readonly kind: AccessKind;
+  /** Whether the file gives the place to that service. Otherwise it gives it to `missing`. */
+  readonly isOwn: boolean;
+  /** The service whose part of the file the cluster lacks. */
+  readonly missing: string;
 }
 
-/** Returns the lists that some services would inherit from each other. */
-export function listInheritedLists(services: ReadonlyMap<string, Ways>): InheritedList[] {
-  const rules = [...services].flatMap(([name, settings]) => buildRules(name, settings));
-  const lists: InheritedList[] = [];
-  for (const rule of rules) {
-    for (const kind of ACCESS_KINDS) {
-      const guard = findGuard(rules, rule, kind);
-      if (guard === undefined || guard.service === rule.service || dropOpenList(guard)[kind] === undefined) continue;
-      const from = { service: guard.service, place: formatPlace(guard) };
-      lists.push({
-        kind,
-        service: rule.service,
-        place: formatPlace(rule),
-        from,
-        covers: (list) => covers(guard, kind, list),
-      });
+function toRule({ service, place, users, networks }: DeployedPlace): HostRule {
+  const [host = place] = place.split("/");
+  const logins = users?.map((user) => ({ user, hash: "" }));
+  return { service, host, prefix: place.slice(host.length), logins, allowedClients: networks, lifts: ACCESS_KINDS };
+}
+
+/** The cluster reports the names of users, but not their passwords. */
+const withoutPasswords = (rule: HostRule): HostRule => ({
+  ...rule,
+  logins: rule.logins?.map(({ user }) => ({ user, hash: "" })),
+});
+
+/** Compares the whole file with the cluster as it would be after a deploy of the `sent` services. */
+export function listGaps(
+  file: ReadonlyMap<string, Ways>,
+  sent: readonly string[],
+  deployed: readonly DeployedPlace[],
+): Gap[] {
+  const isSent = ({ service }: HostRule) => sent.includes(service);
+  const whole = [...file].flatMap(([name, settings]) => buildRules(name, settings)).map(withoutPasswords);
+  const own = whole.filter(isSent);
+  const present = deployed.map(toRule);
+  const staying = present.filter((rule) => !isSent(rule) && !own.some((one) => isSamePlace(one, rule)));
+  const coming = [...own, ...staying];
+
+  const gaps: Gap[] = [];
+  for (const place of listPlaces(whole)) {
+    const [owner] = listEnclosing(coming, place);
+    const [meant] = listEnclosing(whole, place);
+    if (owner === undefined || meant === undefined || !isSent(owner) || owner.redirect !== undefined) continue;
+    const access = resolveAccess(coming, place);
+    const limit = dropOpenList(resolveAccess(whole, place));
+    const isOwn = meant.service === owner.service;
+    const answersNow = listEnclosing(present, place)[0]?.service === owner.service;
+    for (const kind of ACCESS_KINDS.filter((one) => isWider(access, limit, one))) {
+      const missing = isOwn ? findGuard(whole, place, kind) : meant;
+      // A path that the service is going to give up may stay as open as it is.
+      const isUnchanged = !isOwn && answersNow && !isWider(access, resolveAccess(present, place), kind);
+      if (missing === undefined || isSent(missing) || isUnchanged) continue;
+      gaps.push({ service: owner.service, place: formatPlace(place), kind, isOwn, missing: missing.service });
     }
   }
-  return lists;
-}
-
-/** A restricted path that one service takes out of the host of another. All are written as `HOST[/PREFIX]`. */
-export interface ShieldedPath {
-  readonly service: string;
-  readonly place: string;
-  /** The service that would answer there otherwise, with fewer restrictions, and its place. */
-  readonly outer: { readonly service: string; readonly place: string };
-}
-
-/** Returns the paths that would be open to more visitors if some service were missing. */
-export function listShieldedPaths(services: ReadonlyMap<string, Ways>): ShieldedPath[] {
-  const rules = [...services].flatMap(([name, settings]) => buildRules(name, settings));
-  return rules.flatMap((rule) => {
-    const others = rules.filter(({ service }) => service !== rule.service);
-    const [outer] = listEnclosing(others, rule);
-    if (outer === undefined || outer.redirect !== undefined) return [];
-    if (!exceeds(resolveAccess(others, rule), resolveAccess(rules, rule))) return [];
-    return {
-      service: rule.service,
-      place: formatPlace(rule),
-      outer: { service: outer.service, place: formatPlace(outer) },
-    };
-  });
+  return gaps;
 }
