@@ -303,6 +303,7 @@ it.each([
   ["a:ann a/admin:bob", "a:ann", []],
   ["a:10.0.0.1", "a:0.0.0.0/0", ["a BECOMES PUBLIC: it is no longer limited to certain addresses"]],
   ["*.a *.a/admin:ann", "*.a *.a/admin:ann x.a", ["x.a/admin BECOMES PUBLIC: it no longer asks for a password"]],
+  ["*.a x.a:ann", "*.a", ["x.a BECOMES PUBLIC: it no longer asks for a password"]],
   ["a:ann", "", []],
 ])("warns about a deploy from %j to %j", (before, after, expected) => {
   expect(warnAboutAccess(buildRules("web", parse(before)), buildRules("web", parse(after)), ["web"])).toEqual(expected);

@@ -69,7 +69,9 @@ function listServedPlaces(before: readonly HostRule[], after: readonly HostRule[
   const served = [...after];
   for (const place of listPlaces([...before, ...after])) {
     const [owner] = listEnclosing(after, place);
-    if (owner?.host === place.host && !isSamePlace(owner, place)) served.push({ ...owner, ...place });
+    if (owner === undefined || isSamePlace(owner, place)) continue;
+    if (owner.host === place.host || before.some((rule) => isSamePlace(rule, place)))
+      served.push({ ...owner, ...place });
   }
   return served;
 }
