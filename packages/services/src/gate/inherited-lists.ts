@@ -23,7 +23,10 @@ export function keepOthersRestricted(next: NextState, before: Ingress): void {
   const all = listWantedRules(next.list());
   for (const orphan of orphans) keepInheritedLists(next, orphan, before, all);
   const final = all.filter(({ service }) => !orphans.some(({ name }) => name === service));
-  for (const rule of orphans.length === 0 ? [] : final) checkOrphanAbove(next, rule, before, { all, final });
+  // A service that the file no longer has counts with or without `--prune`.
+  const ofFile = all.filter(({ service }) => !next.consent.orphans?.includes(service) || !isLeftOut(next, service));
+  for (const rule of ofFile.length === all.length ? [] : ofFile)
+    checkOrphanAbove(next, rule, before, { all, final: ofFile });
   const isWidened = (rule: HostRule) => exceeds(resolveAccess(final, rule), resolveAccess(before.wanted, rule));
   const widened = final.filter((rule) => isLeftOut(next, rule.service) && isWidened(rule));
   for (const name of new Set(widened.map(({ service }) => service)))
@@ -42,7 +45,7 @@ function checkOrphanAbove(
   if (findOwner(inForce, rule)?.service === rule.service && !exceeds(access, resolveAccess(inForce, rule))) return;
   const orphan = listEnclosing(after.all, rule).find((one) => !after.final.includes(one))?.service;
   throw new ServiceError(
-    `${rule.service} would admit too many visitors at ${formatPlace(rule)}, because that inherits from ${orphan} until --prune has destroyed it. Give the path its own lists, or destroy ${orphan} first`,
+    `${rule.service} would admit too many visitors at ${formatPlace(rule)}, because that inherits from ${orphan} until it is destroyed. Give the path its own lists, or destroy ${orphan} first`,
   );
 }
 

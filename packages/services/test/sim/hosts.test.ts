@@ -306,6 +306,14 @@ it("returns the target of a redirect together with the code that has last run", 
   expect([visit("shop.test"), visit("www.test")]).toEqual(["https://www.test", "shop-web for all"]);
 });
 
+it("lets no new path inherit open access from a service that the file has dropped without --prune", async () => {
+  const { user, deploy } = await start();
+  const web = define("web", 1, { hosts: [SHOP], logins: [ANN] });
+  await deploy(web, define("hooks", 1, { hosts: [ADMIN], withoutLogin: [ADMIN] }));
+  const reports = define("reports", 1, { hosts: [{ ...SHOP, prefix: "/admin/reports" }] });
+  await expect(user.deploy([web, reports])).rejects.toThrow("inherits from shop-hooks");
+});
+
 const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
 
 it("protects the path of new code on a host that it keeps because a move has failed", async () => {
