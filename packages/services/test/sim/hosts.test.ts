@@ -323,10 +323,10 @@ it("protects the path of new code on a host that it keeps because a move has fai
   expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
 });
 
-it.for([
+it.for<[string, Partial<FileService>]>([
   ["all hosts", { hosts: [WWW], logins: [ANN] }],
   ["a path", GUARDED],
-] as const)("applies a new list for %s on a host that waits for its next service", async ([, settings]) => {
+])("applies a new list for %s on a host that waits for its next service", async ([, settings]) => {
   const { sim, user, deploy, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }));
   await user.deploy([define("web", 2, settings), define("site", 1, { hosts: [SHOP], minReadyMs: 60_000 })]);

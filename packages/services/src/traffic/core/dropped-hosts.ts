@@ -31,8 +31,8 @@ export function listDroppedRules(service: string, old: Ways, wanted: Ways): Host
  * it is leaving. `ways` are the rules by which all services answer now.
  */
 export function listDroppedPaths(service: string, wanted: Ways, ways: readonly HostRule[]): HostRule[] {
-  const scopes = [...(wanted.logins ?? []), ...(wanted.allowedClients ?? [])].map(({ scope }) => scope?.prefix);
-  const prefixes = new Set(scopes.filter((prefix) => prefix !== undefined && prefix !== ""));
+  const scopes = [...(wanted.logins ?? []), ...(wanted.allowedClients ?? [])].flatMap(({ scope }) => scope ?? []);
+  const prefixes = new Set(scopes.map(({ prefix }) => prefix).filter((prefix) => prefix !== ""));
   if (prefixes.size === 0) return [];
   const own = buildRules(service, wanted).filter(({ redirect }) => redirect === undefined);
   const left = ways.filter((way) => way.service === service && listEnclosing(wanted.hosts, way).length === 0);
@@ -47,7 +47,7 @@ export function listDroppedPaths(service: string, wanted: Ways, ways: readonly H
   return rules;
 }
 
-/** Returns the lists that admit whoever reaches a path on one of the hosts that have it. */
+/** Returns the lists that admit each visitor who reaches a path on one of the hosts that have it. */
 function unitePath(rules: readonly HostRule[], prefix: string): Access {
   const places = Array.from(new Set(rules.map(({ host }) => host)), (host) => ({ host, prefix }));
   const served = places.filter((place) => listEnclosing(rules, place).length > 0);
