@@ -228,8 +228,14 @@ export class HostCheck implements Check {
    * it.
    */
   #verifyInherited(file: readonly Service[], now: Observation): void {
+    // A list follows its path, even from a service that has gone.
+    const guarded = this.#model.deployed.flatMap(listRules).filter(hasList);
+    const hadList = (rule: HostRule) =>
+      guarded.some(({ host, prefix }) => host === rule.host && prefix === rule.prefix);
     const rules = combineRules(file, now).map((rule) =>
-      this.#isPlain(unqualify(rule.service)) ? { ...rule, logins: undefined, allowedClients: undefined } : rule,
+      this.#isPlain(unqualify(rule.service)) && !hadList(rule)
+        ? { ...rule, logins: undefined, allowedClients: undefined }
+        : rule,
     );
     const allowed = visit(rules);
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))
