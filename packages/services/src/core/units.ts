@@ -1,5 +1,6 @@
 import type { UnitRecord } from "@keelson/fleet";
 import type { ServiceView } from "@keelson/service-records/core";
+import type { ServiceRecord } from "@keelson/service-records/schemas";
 
 /** Returns the instances of a template. */
 export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<UnitRecord> {
@@ -7,4 +8,10 @@ export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<U
     if (!unit.name.startsWith(`${prefix}@`)) return;
     if (unit.name.endsWith(".service")) yield unit;
   }
+}
+
+/** Reports whether the operator has stopped a single replica, as with `fleetctl stop db@1`. */
+export function hasStoppedReplica(view: ServiceView, { name, wanted, takeover }: ServiceRecord): boolean {
+  if (wanted.runtime.isJob || takeover.length > 0) return false;
+  return [...instancesOf(view, name)].some(({ desired }) => desired !== "launched");
 }

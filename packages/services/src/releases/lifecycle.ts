@@ -8,6 +8,7 @@ import type { CallRequest } from "../api/validation.ts";
 import { isPartOf } from "../core/catalog.ts";
 import { addDependencies, sortForStart } from "../core/dependencies.ts";
 import type { Proposal } from "../core/proposal.ts";
+import { hasStoppedReplica } from "../core/units.ts";
 import { hasFailedForGood } from "../replicas/core/rollout/ends.ts";
 import { commit, describeResult, joinResults, readCircumstances } from "./commit.ts";
 import { planRestart, planScale, planStart } from "./core/commands/adjustments.ts";
@@ -112,10 +113,12 @@ export function startProject(
   const named = choose(parts, project, services).map(({ name }) => name);
   const needed = addDependencies(parts.view, named);
   // A repeated command waits for the start that is under way.
-  const due = choose(parts, project, undefined).filter(
-    (record) =>
-      needed.has(record.name) && (record.isStopped || record.phase === "deploying" || hasFailedForGood(record)),
-  );
+  const isDown = (record: ServiceRecord) =>
+    record.isStopped ||
+    record.phase === "deploying" ||
+    hasFailedForGood(record) ||
+    hasStoppedReplica(parts.view, record);
+  const due = choose(parts, project, undefined).filter((record) => needed.has(record.name) && isDown(record));
   return adjust(parts, due, planStart, { cause: "start" });
 }
 

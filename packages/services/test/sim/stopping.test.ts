@@ -51,6 +51,14 @@ it("stops and starts in the order of the dependencies, with the same replicas an
   expect((await user.call("startProject", {}, PROJECT)).changes).toEqual([]);
 });
 
+it.for(["start", "deploy"])("%s brings back a replica that was stopped by itself", async (command) => {
+  const { sim, user, listUnits, finish } = await start([DB]);
+  sim.fleet.etcd.commit([], [{ type: "put", key: sim.view.keys.targetState("shop-db@1.service"), value: "loaded" }]);
+  await sim.fleet.until("the replica has stopped", () => listUnits().length === 0);
+  await finish(command === "start" ? user.call("startProject", {}, PROJECT) : user.deploy([DB]));
+  expect(listUnits()).toEqual(["shop-db@1.service"]);
+});
+
 it.for(["destroy", "--prune"])("%s ends a database only after the service that needs it", async (command) => {
   const db = { name: "db", version: 1, replicas: 1 };
   const other = { name: "other", version: 1, replicas: 1 };

@@ -8,6 +8,7 @@ import { differsInCompose, findOlderFallback, leaveOlderAtomic } from "../../cor
 import { isWaitingForData } from "../../core/progress.ts";
 import type { Change, Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry } from "../../core/revisions.ts";
+import { hasStoppedReplica } from "../../core/units.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { nextTick } from "../../jobs/core/schedule.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
@@ -30,10 +31,17 @@ export interface Edit {
   readonly release?: number;
 }
 
-/** Gives a service a proposal. Like `docker compose up`, it also restarts a container that has failed for good. */
+/** Gives a service a proposal. Like `docker compose up`, it also restarts a container that has failed for good or was stopped. */
 export function applyProposal(edit: Edit, proposal: Proposal, reasons: readonly string[] = []): Change {
-  const hasFailed = hasFailedForGood(edit.next.get(proposal.name));
-  return hasFailed ? addRevision(edit, proposal, reasons) : updateService(edit, proposal, reasons);
+  return needsRestart(edit, edit.next.get(proposal.name))
+    ? addRevision(edit, proposal, reasons)
+    : updateService(edit, proposal, reasons);
+}
+
+/** A rollback leaves stopped what the operator has stopped. */
+function needsRestart({ next, origin }: Edit, service: ServiceRecord): boolean {
+  const isStarting = origin === "deploy" || origin === "restart";
+  return hasFailedForGood(service) || (isStarting && hasStoppedReplica(next.view, service));
 }
 
 /** Gives a service a proposal with as little change as possible. `reasons` ask for a rollout even if nothing differs. */
@@ -95,7 +103,8 @@ function createEntry(edit: Edit, service: ServiceRecord, proposal: Proposal, rea
   const last = findEntry(service, wanted.revision);
   const hash = hashUnitFile(proposal);
   const isSameFile = hasSameFile(service, proposal);
-  const ofContents = isSameFile && hasFailedForGood(service) ? [] : listChangedContents(last && wanted, last, proposal);
+  const ofContents =
+    isSameFile && needsRestart(edit, service) ? [] : listChangedContents(last && wanted, last, proposal);
   const revision = (history.at(-1)?.revision ?? 0) + 1;
   const twin = history.find((entry) => entry.hash === hash);
   // A service that is destroyed and deployed again has the same revision numbers, so a new id includes the time.
