@@ -1,5 +1,5 @@
 // Reads how far the rollout of a service has got.
-import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 
 /** Reports whether a deploy has paused because a replica is still starting on its volume. It continues when the replica is ready. */
 export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
@@ -16,6 +16,14 @@ export function findRunningSpec(record: ServiceRecord): Spec | undefined {
     !wanted.runtime.isJob &&
     (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
   return hasStayed && failure?.data !== "starting" ? wanted : (served ?? good);
+}
+
+/**
+ * Returns the specs whose ports and callers may be in use. A version that was paused for its errors has already
+ * replaced the good one.
+ */
+export function listExposedSpecs(record: ServiceRecord): Spec[] {
+  return record.served === undefined ? specsOf(record) : [record.served, record.wanted];
 }
 
 /** Reports whether the user wants the service to run at all. */

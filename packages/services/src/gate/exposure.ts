@@ -34,8 +34,8 @@ export const isHttpPort = ({ runtime }: Spec, target: number): boolean =>
 
 /** Returns who can reach a service. `rules` are those of all services. */
 export function readExposure(view: ServiceView, record: ServiceRecord, rules: readonly HostRule[]): Exposure {
-  const { name, wanted, good = wanted } = record;
-  const specs = [good, wanted];
+  const { name, wanted, good = wanted, served = good } = record;
+  const specs = [served, wanted];
   const hosts = rules
     .filter(({ service }) => service === name)
     .map((rule) => guardPlace(rule, resolveAccess(rules, rule)));

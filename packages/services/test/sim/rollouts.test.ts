@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { hasSucceeded } from "../../src/jobs/core/runs.ts";
 import { planDeploy } from "../../src/releases/core/commands/deploy.ts";
 import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
+import { listListenerRules } from "../../src/traffic/core/host-rules.ts";
 
 const VOLUME = "StateDirectory=data";
 
@@ -336,10 +337,15 @@ it("returns to a version that has served from its volume, and not to the one bef
     outcomes.failed += failed;
     sim.outcomes.set(1, { ...outcomes });
   });
-  await sim.complete({ version: 1, replicas: 1, surge: false });
+  const ports = [{ port: 8080, isHttp: true }];
+  const open = { listeners: [{ port: 8000, target: 8080 }], allowFrom: ["blog"] };
+  await sim.complete({ version: 1, replicas: 1, surge: false, ports, ...open });
   await fleet.run(20_000);
-  await sim.complete({ version: 2, replicas: 1, text: VOLUME });
+  await sim.complete({ version: 2, replicas: 1, ports, text: VOLUME });
   expect(read()).toMatchObject({ phase: "paused", good: { revision: 1 } });
+  // Only the paused version runs, so the ways that it has closed do not lead to it.
+  expect(listListenerRules(sim.view.listedServices(), [])).toEqual([]);
+  expect(fleet.machines.map((machine) => sim.tableOf(machine)?.services[0]?.callers)).toEqual([[]]);
   await sim.complete({ version: 3, replicas: 1, text: VOLUME, behaviour: "fail" });
   expect(read()).toMatchObject({ phase: "reverted", wanted: { revision: 2, hasVolumes: true } });
 });

@@ -40,7 +40,9 @@ export const hasOldReplicas = (record: ServiceRecord): boolean =>
 
 /** Returns the settings by which the ingress leads to a service now. */
 export function readWays(record: ServiceRecord): Ways {
-  const { wanted, good = wanted } = record;
+  const { wanted, good = wanted, phase, served } = record;
+  // A version that was paused for its errors has already replaced the old code.
+  if (phase === "paused" && served?.revision === wanted.revision) return wanted.settings;
   return (hasOldReplicas(record) ? record.ways : undefined) ?? good.settings;
 }
 
