@@ -10,6 +10,7 @@ import {
   specsOf,
 } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
+import { listExposedSpecs } from "../core/progress.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { namePort } from "../traffic/core/moves.ts";
@@ -22,7 +23,7 @@ import { keepNetworksInternal } from "./internal-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
-import { findHiddenTarget, listOpenPorts } from "./open-ports.ts";
+import { findHiddenTarget, listTargets } from "./open-ports.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -94,8 +95,8 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
 
 /** @throws ServiceError */
 function checkTargets(view: ServiceView, before: ServiceRecord, { name, wanted }: ServiceRecord): void {
-  const present = specsOf(before).flatMap((spec) => listOpenPorts(view, name, spec));
-  const hidden = findHiddenTarget(listOpenPorts(view, name, wanted), present, before.wanted.runtime);
+  const present = listExposedSpecs(before).flatMap((spec) => listTargets(view, name, spec));
+  const hidden = findHiddenTarget(listTargets(view, name, wanted), present, before.wanted.runtime);
   if (hidden !== undefined)
     throw new ServiceError(
       `this version of ${name} would lead port ${hidden.port} to port ${hidden.target} of its container, which is closed to visitors now. Only a deploy can open a port, so deploy the earlier files instead`,

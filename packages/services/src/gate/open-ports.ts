@@ -24,6 +24,14 @@ export function combinePorts(listeners: Settings["listeners"], published: readon
 export const listOpenPorts = (view: ServiceView, name: string, spec: Spec): OpenPort[] =>
   combinePorts(spec.settings.listeners, readPublished(view, name, spec));
 
+/** Like `listOpenPorts`, with the port that the hosts lead to. */
+export function listTargets(view: ServiceView, name: string, spec: Spec): OpenPort[] {
+  const http = routesOf(spec.runtime).find(({ id }) => id === "h0");
+  const ofHosts =
+    http === undefined || spec.settings.hosts.length === 0 ? [] : [{ port: "80", target: String(http.exposed) }];
+  return [...listOpenPorts(view, name, spec), ...ofHosts];
+}
+
 export const hasPort = (ports: readonly OpenPort[], { port }: OpenPort): boolean =>
   ports.some((one) => one.port === port);
 

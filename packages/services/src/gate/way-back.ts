@@ -10,6 +10,7 @@ import {
   hasPort,
   hasTarget,
   listOpenPorts,
+  listTargets,
   losesPort,
   losesTarget,
   type OpenPort,
@@ -31,7 +32,8 @@ function findNeededPort(view: ServiceView, service: ServiceRecord, earlier: Spec
   if (isRolledBack) return undefined;
   const present = [good, wanted].flatMap((spec) => listOpenPorts(view, name, spec));
   const ports = listOpenPorts(view, name, earlier);
-  const hidden = findHiddenTarget(ports, present, wanted.runtime);
+  const targets = [good, wanted].flatMap((spec) => listTargets(view, name, spec));
+  const hidden = findHiddenTarget(listTargets(view, name, earlier), targets, wanted.runtime);
   if (hidden !== undefined) return hidden;
 
   const listening = combinePorts([...good.settings.listeners, ...wanted.settings.listeners]);

@@ -314,6 +314,14 @@ it("lets no new path inherit open access from a service that the file has droppe
   await expect(user.deploy([web, reports])).rejects.toThrow("inherits from shop-hooks");
 });
 
+it("leads no host back to a port of the container that a deploy has hidden", async () => {
+  const { deploy, rollBack } = await start();
+  const admin = { port: 9090, isHttp: true };
+  await deploy(define("web", 1, { hosts: [SHOP], ports: [admin] }));
+  await deploy(define("web", 2, { hosts: [SHOP], ports: [{ port: 8080, isHttp: true }, admin] }));
+  await expect(rollBack()).rejects.toThrow("to port 9090 of its container");
+});
+
 const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
 
 it("protects the path of new code on a host that it keeps because a move has failed", async () => {
