@@ -15,7 +15,7 @@ import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
-import { checkNotCutOff } from "./cut-off.ts";
+import { checkNotCutOff, checkUntriedPruning } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { checkHiddenPaths } from "./hidden-paths.ts";
 import { keepHostsRestricted } from "./host-access.ts";
@@ -33,6 +33,7 @@ export function keepAccessRestricted(next: NextState): void {
   const differences = next.listDifferences().filter(changesExposure);
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
   protectOldCode(next);
+  if (next.author === "deploy") checkUntriedPruning(next);
   if (differences.length === 0) return;
   checkNotCutOff(next);
   keepNetworksInternal(next, differences);
