@@ -48,7 +48,7 @@ export function noteMoves(next: NextState): void {
   }
 }
 
-/** An atomic deploy keeps the service that it replaces while it watches. A deploy that interrupts it goes on with that. */
+/** A deploy keeps the service that it replaces until its end. A deploy that interrupts it goes on with that. */
 function listWatchedReplacements({ view }: NextState, name: string): Move[] {
   const receiver = view.listedService(name);
   if (!isLive(receiver)) return [];
@@ -288,8 +288,8 @@ function cancelReplacement(next: NextState, name: string): void {
 }
 
 /**
- * Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. An
- * atomic deployment may still fail then, and prunes it at its end.
+ * A service that `--prune` replaces stays if the deployment fails or the user wants it again. The deployment prunes it at
+ * its end. If another command has interrupted that, it is destroyed when all of its successors have run.
  */
 export function finishReplacements(next: NextState): void {
   const replacing = next
@@ -301,7 +301,7 @@ export function finishReplacements(next: NextState): void {
     const replacements = isLive(orphan) && isLive(next.find(name)) ? listReplacements(next, orphan) : [];
     if (replacements.length === 0) continue;
     const isWanted = next.consent.together?.some((one) => one.name === name) === true;
-    const deployments = replacements.map(({ receiver }) => findAtomic(next, receiver));
+    const deployments = replacements.map(({ receiver }) => findOwnDeployment(next, receiver));
     const hasFailed = deployments.some((one) => one?.failure !== undefined);
     const isWatched = deployments.some((one) => one !== undefined && isOpen(one));
     const haveRun = replacements.every(({ receiver, move }) => !listOpenMoves(receiver).includes(move));
@@ -310,8 +310,5 @@ export function finishReplacements(next: NextState): void {
   }
 }
 
-/** Returns the deployment of a service's wanted spec, if it is atomic. */
-function findAtomic(next: NextState, { wanted }: ServiceRecord): DeploymentRecord | undefined {
-  const deployment = next.findDeployment(wanted.runtime.project, wanted.release ?? 0);
-  return deployment?.isAtomic ? deployment : undefined;
-}
+const findOwnDeployment = (next: NextState, { wanted }: ServiceRecord): DeploymentRecord | undefined =>
+  next.findDeployment(wanted.runtime.project, wanted.release ?? 0);

@@ -91,14 +91,11 @@ it("returns an alias if the service that was to get it fails", () => {
   expect(["web", "api"].map((name) => cluster.read(name).wanted.settings.aliases)).toEqual([["store"], []]);
 });
 
-it.for([
-  ["complete", "shop", "destroying"],
-  ["fail", "web", "deployed"],
-] as const)("replaces a renamed service only when its successor has run: %s", ([event, owner, phase]) => {
+it.for(["complete", "fail"] as const)("leaves a renamed service to the end of its deployment: %s", (event) => {
   const cluster = new TestCluster().run(propose(ALL_CLAIMS));
   cluster.deploy(propose({ name: "shop", ...ALL_CLAIMS }), { orphans: ["web"], isPruning: true });
   expect(listOwners(cluster)).toEqual(["web", "web"]);
-  expect([...listOwners(cluster.end("shop", event)), cluster.read().phase]).toEqual([owner, owner, phase]);
+  expect([...listOwners(cluster.end("shop", event)), cluster.read().phase]).toEqual(["web", "web", "deployed"]);
 });
 
 it("leaves a service with all of its hosts if one of its two successors fails", () => {

@@ -131,7 +131,7 @@ it("keeps the password that old code has inherited from a service that is replac
     define("front", 1, { hosts: [SHOP] }),
     define("api", 2, { hosts: [ADMIN], withoutLogin: [], behaviour: "unready" }),
   );
-  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-front for all", "shop-api for ann"]);
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-gate for ann", "shop-api for ann"]);
 });
 
 it("protects a path of earlier code again when the service that has taken it is destroyed", async () => {
