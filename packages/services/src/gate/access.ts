@@ -34,7 +34,7 @@ export function keepAccessRestricted(next: NextState): void {
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
   protectOldCode(next);
   if (next.author === "deploy") checkUntriedPruning(next);
-  if (differences.length === 0) return;
+  if (differences.length === 0 && next.listOrphans().length === 0) return;
   checkNotCutOff(next);
   keepNetworksInternal(next, differences);
   if (next.author === "deploy") checkHiddenPaths(next);

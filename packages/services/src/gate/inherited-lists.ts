@@ -31,6 +31,19 @@ export function keepOthersRestricted(next: NextState, before: Ingress): void {
   const widened = final.filter((rule) => isLeftOut(next, rule.service) && isWidened(rule));
   for (const name of new Set(widened.map(({ service }) => service)))
     keepInheritedLists(next, next.get(name), before, final);
+  keepListsOfForeignOrphans(next);
+}
+
+/** A path may begin to inherit from a service that the deploy of another project is about to prune. */
+function keepListsOfForeignOrphans(next: NextState): void {
+  const all = listWantedRules(next.list());
+  const staying = new Set(listFinalRules(next.view, next.list()).map(({ service }) => service));
+  if (all.every(({ service }) => staying.has(service))) return;
+  for (const [name, { runtime }] of next.proposals) {
+    const isOwn = (service: string) => next.get(service).wanted.runtime.project === runtime.project;
+    const later = all.filter(({ service }) => staying.has(service) || isOwn(service));
+    keepInheritedLists(next, next.get(name), { wanted: all, inForce: all }, later);
+  }
 }
 
 /** A path would inherit from an orphan until that is pruned, and for good if the deploy fails. @throws ServiceError */

@@ -322,6 +322,23 @@ it("leads no host back to a port of the container that a deploy has hidden", asy
   await expect(rollBack()).rejects.toThrow("to port 9090 of its container");
 });
 
+it.for(["before", "during"])(
+  "keeps the password of another project's path that is deployed %s a prune",
+  async (time) => {
+    const { sim, user, deploy, visit } = await start();
+    await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }), define("worker", 1));
+    const own = defineService(define("api", 1, { hosts: [ADMIN] }));
+    const foreign = { ...own, name: "blog-api", runtime: { ...own.runtime, project: "blog" } };
+    const steps = [
+      () => user.call("deploy", { services: [foreign] }),
+      () => user.deploy([define("worker", 2, { minReadyMs: 30_000 })], { isPruning: true }),
+    ];
+    for (const step of time === "before" ? steps : steps.toReversed()) await step();
+    await sim.fleet.until("the guard is gone", () => sim.view.get("service", "shop-web") === undefined);
+    expect(visit("shop.test", "/admin")).toBe("blog-api for ann");
+  },
+);
+
 const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
 
 it("protects the path of new code on a host that it keeps because a move has failed", async () => {
