@@ -9,7 +9,7 @@ it("spells listeners and published ports alike", () => {
   ];
   expect(combinePorts([{ port: 8000, target: 80 }], published)).toEqual([
     { port: "8000", target: "80" },
-    { port: "8000", target: "80" },
+    { port: "8000", target: "80", isRestricted: true },
     { port: "53/udp", target: "5353/udp" },
   ]);
 });
@@ -22,5 +22,15 @@ it.for([
   const { runtime } = propose({}, { ports: declared.map((port) => ({ port, isHttp: false })) });
   const earlier = combinePorts([], [{ port: "8000/tcp", target: "9090-tcp" }]);
   const present = combinePorts([], [{ port: "8000/tcp", target }]);
+  expect(findHiddenTarget(earlier, present, runtime)?.port).toBe(expected);
+});
+
+it.for([
+  ["127.0.0.1:9090/tcp", "8000"],
+  ["9090/tcp", undefined],
+] as const)("judges the return to a target that is also published on %s", ([port, expected]) => {
+  const { runtime } = propose({}, { ports: [8080, 9090].map((one) => ({ port: one, isHttp: false })) });
+  const earlier = combinePorts([{ port: 8000, target: 9090 }]);
+  const present = combinePorts([{ port: 8000, target: 8080 }], [{ port, target: "9090-tcp" }]);
   expect(findHiddenTarget(earlier, present, runtime)?.port).toBe(expected);
 });

@@ -10,6 +10,8 @@ export interface OpenPort {
   readonly port: string;
   /** The port of the container, in the same form. Older versions have not recorded it for every published port. */
   readonly target: string | undefined;
+  /** Whether fewer visitors may pass it than an ordinary port: it has its own address, or lists. */
+  readonly isRestricted?: boolean;
 }
 
 export function combinePorts(listeners: Settings["listeners"], published: readonly PublishedPort[] = []): OpenPort[] {
@@ -17,6 +19,7 @@ export function combinePorts(listeners: Settings["listeners"], published: readon
   const ofMachines = published.map(({ port, target }) => ({
     port: port.replace(/.*:/, "").replace("/tcp", ""),
     target: target?.replace("-tcp", "").replace("-", "/"),
+    ...(port.includes(":") && { isRestricted: true }),
   }));
   return [...ofProxies, ...ofMachines];
 }
@@ -28,7 +31,9 @@ export const listOpenPorts = (view: ServiceView, name: string, spec: Spec): Open
 export function listTargets(view: ServiceView, name: string, spec: Spec): OpenPort[] {
   const http = routesOf(spec.runtime).find(({ id }) => id === "h0");
   const ofHosts =
-    http === undefined || spec.settings.hosts.length === 0 ? [] : [{ port: "80", target: String(http.exposed) }];
+    http === undefined || spec.settings.hosts.length === 0
+      ? []
+      : [{ port: "80", target: String(http.exposed), isRestricted: true }];
   return [...listOpenPorts(view, name, spec), ...ofHosts];
 }
 
@@ -55,6 +60,12 @@ export function findHiddenTarget(
 ): OpenPort | undefined {
   const declared = routesOf(runtime).map(({ exposed }) => String(exposed));
   const known = present.filter(({ target }) => target !== undefined);
-  const isHidden = (one: OpenPort) => declared.some((port) => port === one.target) && !hasTarget(known, one);
+  // Another way to the target counts only if everybody can use it.
+  const listWays = (one: OpenPort) => known.filter(({ port, isRestricted }) => port === one.port || !isRestricted);
+  const isHidden = (one: OpenPort) => declared.some((port) => port === one.target) && !hasTarget(listWays(one), one);
   return earlier.find((one) => hasPort(known, one) && isHidden(one));
 }
+
+/** With the network of its machine, a service has all of its ports open, whether or not its file names them. */
+export const regainsHostNetwork = (earlier: Spec, present: readonly Spec[]): boolean =>
+  earlier.runtime.network === "host" && present.every(({ runtime }) => runtime.network !== "host");

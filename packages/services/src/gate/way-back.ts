@@ -14,6 +14,7 @@ import {
   losesPort,
   losesTarget,
   type OpenPort,
+  regainsHostNetwork,
 } from "./open-ports.ts";
 
 /** Returns why a service whose rollout has completed could not return to an earlier spec, or undefined if it could. */
@@ -22,6 +23,7 @@ export function explainNoWayBack(view: ServiceView, service: ServiceRecord, earl
   const closed =
     (open && earlier.published?.find((port) => !isAlreadyOpen(port, open))) ?? findNeededPort(view, service, earlier);
   if (closed !== undefined) return `the earlier revision would open port ${closed.port} again`;
+  if (regainsHostNetwork(earlier, [service.wanted])) return "the earlier revision would open all of its ports again";
   const isMisfit = explainMisfit(view, service, earlier.revision) !== undefined;
   return isMisfit ? "the earlier revision may not understand the migrated data" : undefined;
 }

@@ -339,6 +339,15 @@ it.for(["before", "during"])(
   },
 );
 
+it("returns to the network of the machine neither in a rollback nor in an atomic revert", async () => {
+  const { sim, user, finish, deploy, rollBack } = await start();
+  await deploy(define("cache", 1, { network: "host", ports: [] }), define("worker", 1));
+  const file = [define("cache", 2, { ports: [] }), define("worker", 2, { behaviour: "unready" })];
+  await finish(user.deploy(file, { isAtomic: true }));
+  expect(sim.view.get("service", "shop-cache")?.wanted.runtime.network).toBe("bridge");
+  await expect(rollBack()).rejects.toThrow("would use the network of its machine again");
+});
+
 const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
 
 it("protects the path of new code on a host that it keeps because a move has failed", async () => {
