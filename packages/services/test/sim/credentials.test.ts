@@ -131,7 +131,7 @@ it.for([
   const { user, asCredential, asAdmin, view } = await start();
   await user.setSecret("shop.key", "first");
   await asAdmin(defineReader("web", "host"));
-  await asAdmin(defineReader("web", "bridge"));
+  await asAdmin(defineReader("web", "host", 2_000));
   await expect(user.call(call, {}, name, "shop")).rejects.toThrow(/^shop-web: .* the network of the machine/);
   await asAdmin(define("shop", "web", "*-app@*"));
   await asCredential("shop", define("shop", "web"));
