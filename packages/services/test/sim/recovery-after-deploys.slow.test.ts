@@ -72,7 +72,7 @@ describe("a recovery of a project that was rearranged after its last backup", ()
       { ...db, ...more },
       { ...app, version, image: `app:${version}`, mounts: { "/data": "shop_uploads" } },
     ];
-    await shop.deploy(file(1), { isPruning: true });
+    await shop.deploy(file(1), { isPruning: true, mayRevert: false });
     await shop.deploy(file(2, upgrade), { forgetData: ["shop_db"] });
     await pass(5);
     expect(sim.volume("shop_db17").backups).toEqual([]);
