@@ -10,11 +10,19 @@ const REQUESTS_MAX = 8;
 const EVENTS_MS = 2_000;
 /** The most entries of one answer. */
 export const JOURNAL_LINES_MAX = 10_000;
+/** The most answers with which a follower catches up with one machine. By default, journald admits fewer in a burst. */
+const ANSWERS_MAX = 10;
 
 /** The time of the last entries that were read, and their number. */
 interface Cursor {
   readonly atMs: number;
   readonly count: number;
+}
+
+/** Entries of one machine. `limit` is set if earlier ones are missing. */
+interface Answer {
+  readonly entries: readonly JournalEntry[];
+  readonly limit: string | undefined;
 }
 
 export interface JournalPage {
@@ -56,20 +64,16 @@ export class ClusterJournal {
     const firstMs = (this.#firstMs ??= Date.now());
     const asksAll = isFirst && this.#only === undefined && machines.length <= ASK_ALL_MAX;
     const asked = machines.filter(({ id }) => asksAll || this.#homes.has(id));
-    const pages: JournalEntry[][] = [];
+    const pages: (readonly JournalEntry[])[] = [];
     const errors = new Map<string, Error>();
     for (const id of present)
       if (!asked.some((machine) => machine.id === id))
         errors.set(id.slice(0, 8), new ApiError(502, "the machine is away"));
     await forEachParallel(asked, REQUESTS_MAX, async ({ id, name = id }) => {
       try {
-        const entries = await this.#read(
-          id,
-          isFirst ? undefined : (this.#cursors.get(id) ?? { atMs: this.#query.sinceMs ?? firstMs, count: 0 }),
-          signal,
-        );
+        const from = this.#cursors.get(id) ?? { atMs: this.#query.sinceMs ?? firstMs, count: 0 };
+        const { entries, limit } = await (isFirst ? this.#readLast(id, signal) : this.#readNew(id, from, signal));
         pages.push(entries);
-        const limit = findReachedLimit(entries);
         if (limit !== undefined)
           errors.set(name, new ApiError(413, `it has more than ${limit}, of which the last are shown`));
       } catch (error) {
@@ -103,16 +107,32 @@ export class ClusterJournal {
     return present;
   }
 
-  async #read(id: string, from: Cursor | undefined, signal: AbortSignal | undefined): Promise<JournalEntry[]> {
-    const query = from === undefined ? this.#query : { ...this.#query, sinceMs: from.atMs, lines: JOURNAL_LINES_MAX };
-    const { nowMs, entries } = await this.#client.searchJournal(id, query, signal);
+  async #readLast(id: string, signal: AbortSignal | undefined): Promise<Answer> {
+    const { lines, sinceMs } = this.#query;
+    const { nowMs, entries } = await this.#client.searchJournal(id, this.#query, signal);
     // An answer that `lines` has cut may lack entries with the time of its last one.
-    const atMs = Math.max(
-      entries.at(-1)?.atMs ?? 0,
-      from?.atMs ?? (entries.length < query.lines ? (query.sinceMs ?? nowMs) : nowMs),
-    );
+    this.#moveCursor(id, entries, entries.length < lines ? (sinceMs ?? nowMs) : nowMs);
+    return { entries, limit: findReachedLimit(entries) };
+  }
+
+  /** A machine answers with its latest entries, so a burst is read backwards until it meets the cursor. */
+  async #readNew(id: string, from: Cursor, signal: AbortSignal | undefined): Promise<Answer> {
+    const query = { ...this.#query, sinceMs: from.atMs, lines: JOURNAL_LINES_MAX };
+    let { entries } = await this.#client.searchJournal(id, query, signal);
+    let limit = findReachedLimit(entries);
+    for (let answers = 1; limit !== undefined && answers < ANSWERS_MAX; answers++) {
+      const untilMs = entries[0]?.atMs;
+      const earlier = await this.#client.searchJournal(id, { ...query, untilMs }, signal);
+      entries = [...earlier.entries, ...entries.filter(({ atMs }) => atMs !== untilMs)];
+      limit = findReachedLimit(earlier.entries);
+    }
+    this.#moveCursor(id, entries, from.atMs);
+    return { entries: entries.filter(({ atMs }, i) => atMs !== from.atMs || i >= from.count), limit };
+  }
+
+  #moveCursor(id: string, entries: readonly JournalEntry[], earliestMs: number): void {
+    const atMs = Math.max(entries.at(-1)?.atMs ?? 0, earliestMs);
     this.#cursors.set(id, { atMs, count: entries.filter((entry) => entry.atMs === atMs).length });
-    return entries.filter((entry, i) => entry.atMs !== from?.atMs || i >= from.count);
   }
 }
 
