@@ -23,7 +23,7 @@ import { keepNetworksInternal } from "./internal-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
-import { findHiddenTarget, listTargets, regainsHostNetwork } from "./open-ports.ts";
+import { describeWiderNetwork, findHiddenTarget, listTargets } from "./open-ports.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -96,9 +96,10 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
 
 /** @throws ServiceError */
 function checkTargets(view: ServiceView, before: ServiceRecord, { name, wanted }: ServiceRecord): void {
-  if (regainsHostNetwork(wanted, listExposedSpecs(before)))
+  const widening = describeWiderNetwork(wanted, listExposedSpecs(before));
+  if (widening !== undefined)
     throw new ServiceError(
-      `this version of ${name} would use the network of its machine again, which opens all of its ports. Only a deploy can do that, so deploy the earlier files instead`,
+      `this version of ${name} would ${widening}. Only a deploy can do that, so deploy the earlier files instead`,
     );
   const present = listExposedSpecs(before).flatMap((spec) => listTargets(view, name, spec));
   const hidden = findHiddenTarget(listTargets(view, name, wanted), present, before.wanted.runtime);

@@ -66,6 +66,12 @@ export function findHiddenTarget(
   return earlier.find((one) => hasPort(known, one) && isHidden(one));
 }
 
-/** With the network of its machine, a service has all of its ports open, whether or not its file names them. */
-export const regainsHostNetwork = (earlier: Spec, present: readonly Spec[]): boolean =>
-  earlier.runtime.network === "host" && present.every(({ runtime }) => runtime.network !== "host");
+/** Says what an earlier spec would regain if its network mode is wider than the present ones. */
+export function describeWiderNetwork(earlier: Spec, present: readonly Spec[]): string | undefined {
+  const { network } = earlier.runtime;
+  const modes = new Set(present.map(({ runtime }) => runtime.network));
+  if (modes.has(network)) return undefined;
+  if (network === "host") return "use the network of its machine again, which opens all of its ports";
+  const isCutOff = modes.size === 1 && modes.has("none");
+  return isCutOff ? "have a network again" : undefined;
+}

@@ -6,6 +6,7 @@ import { isAlreadyOpen } from "../core/published-ports.ts";
 import { explainMisfit } from "./fit.ts";
 import {
   combinePorts,
+  describeWiderNetwork,
   findHiddenTarget,
   hasPort,
   hasTarget,
@@ -14,7 +15,6 @@ import {
   losesPort,
   losesTarget,
   type OpenPort,
-  regainsHostNetwork,
 } from "./open-ports.ts";
 
 /** Returns why a service whose rollout has completed could not return to an earlier spec, or undefined if it could. */
@@ -23,7 +23,8 @@ export function explainNoWayBack(view: ServiceView, service: ServiceRecord, earl
   const closed =
     (open && earlier.published?.find((port) => !isAlreadyOpen(port, open))) ?? findNeededPort(view, service, earlier);
   if (closed !== undefined) return `the earlier revision would open port ${closed.port} again`;
-  if (regainsHostNetwork(earlier, [service.wanted])) return "the earlier revision would open all of its ports again";
+  const widening = describeWiderNetwork(earlier, [service.wanted]);
+  if (widening !== undefined) return `the earlier revision would ${widening}`;
   const isMisfit = explainMisfit(view, service, earlier.revision) !== undefined;
   return isMisfit ? "the earlier revision may not understand the migrated data" : undefined;
 }

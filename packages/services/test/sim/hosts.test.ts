@@ -339,13 +339,16 @@ it.for(["before", "during"])(
   },
 );
 
-it("returns to the network of the machine neither in a rollback nor in an atomic revert", async () => {
+it.for([
+  ["host", "bridge", "would use the network of its machine again"],
+  ["bridge", "none", "would have a network again"],
+] as const)("returns to the network mode %s neither in a rollback nor in a revert", async ([wide, narrow, refusal]) => {
   const { sim, user, finish, deploy, rollBack } = await start();
-  await deploy(define("cache", 1, { network: "host", ports: [] }), define("worker", 1));
-  const file = [define("cache", 2, { ports: [] }), define("worker", 2, { behaviour: "unready" })];
+  await deploy(define("cache", 1, { network: wide, ports: [] }), define("worker", 1));
+  const file = [define("cache", 2, { network: narrow, ports: [] }), define("worker", 2, { behaviour: "unready" })];
   await finish(user.deploy(file, { isAtomic: true }));
-  expect(sim.view.get("service", "shop-cache")?.wanted.runtime.network).toBe("bridge");
-  await expect(rollBack()).rejects.toThrow("would use the network of its machine again");
+  expect(sim.view.get("service", "shop-cache")?.wanted.runtime.network).toBe(narrow);
+  await expect(rollBack()).rejects.toThrow(refusal);
 });
 
 const GUARDED = { hosts: [WWW, WWW_ADMIN], logins: [{ ...ANN, scope: WWW_ADMIN }] };
