@@ -5,6 +5,7 @@ export * from "./core/index.ts";
 export { type BootFiles, bootChecksum, checkDiskLayers, IMAGE_ARGUMENTS_PATH, readBootFiles } from "./deployment.ts";
 export { type EspFs, MountedEsp } from "./esp-fs.ts";
 export { type GrowOptions, growRoot } from "./grow.ts";
+export { listKernelFiles } from "./kernels.ts";
 export { UEFI_LOADERS_PATH, updateLoaders } from "./loaders.ts";
 export { updateMirroredLoaders } from "./mirror/loaders.ts";
 export { listMountedSlots, lockMirror, openMirroredBoot, readKnownLoaders, writeEpoch } from "./mirror/open.ts";

@@ -1,6 +1,7 @@
+import { crc32 } from "node:zlib";
 import { removeDurably } from "./apply.ts";
 import { BootStateError, EspFullError } from "./core/errors.ts";
-import { ESP_PATHS, kernelPaths } from "./core/layout.ts";
+import { ESP_PATHS, kernelCrcPath, kernelPaths } from "./core/layout.ts";
 import type { BootTarget, EspListing } from "./core/plan.ts";
 import type { BootEntry, LoaderView } from "./core/state.ts";
 import { type BootFiles, bootChecksum } from "./deployment.ts";
@@ -38,11 +39,28 @@ export async function writeKernel(
   return kept;
 }
 
+type KernelFiles = Omit<BootFiles, "imageArguments">;
+
+/** Formats the checksum of a file for GRUB's command `hashsum`. */
+function formatCrc(path: string, content: Uint8Array): Uint8Array {
+  const crc = crc32(content).toString(16).padStart(8, "0");
+  return Buffer.from(`${crc}  ${path}\n`);
+}
+
+/** Returns the files of a kernel's directory by their paths. */
+export function listKernelFiles({ bootcsum, kernel, initramfs }: KernelFiles): Map<string, Uint8Array> {
+  const paths = kernelPaths(bootcsum);
+  return new Map([
+    [kernelCrcPath(bootcsum), formatCrc(paths.kernel, kernel)],
+    [paths.kernel, kernel],
+    [paths.initramfs, initramfs],
+  ]);
+}
+
 /** Writes a kernel with its initramfs, and reads them back. */
-export async function writeVerifiedKernel(esp: EspFs, files: Omit<BootFiles, "imageArguments">): Promise<void> {
+export async function writeVerifiedKernel(esp: EspFs, files: KernelFiles): Promise<void> {
   const paths = kernelPaths(files.bootcsum);
-  await writeDurably(esp, paths.kernel, files.kernel);
-  await writeDurably(esp, paths.initramfs, files.initramfs);
+  for (const [path, content] of listKernelFiles(files)) await writeDurably(esp, path, content);
   await esp.sync(ESP_PATHS.kernels);
   if (!(await isIntact(esp, files.bootcsum))) {
     throw new BootStateError(
@@ -56,7 +74,10 @@ export async function isIntact(esp: Pick<EspFs, "read">, bootcsum: string): Prom
   const paths = kernelPaths(bootcsum);
   const kernel = await esp.read(paths.kernel);
   const initramfs = await esp.read(paths.initramfs);
-  return kernel !== undefined && initramfs !== undefined && bootChecksum(kernel, initramfs) === bootcsum;
+  if (kernel === undefined || initramfs === undefined || bootChecksum(kernel, initramfs) !== bootcsum) return false;
+  // Versions before 0.7.0 have written no checksum for GRUB.
+  const crc = await esp.read(kernelCrcPath(bootcsum));
+  return crc === undefined || Buffer.compare(crc, formatCrc(paths.kernel, kernel)) === 0;
 }
 
 /** Removes entries until there is enough space for a kernel. Returns the entries that remain. */

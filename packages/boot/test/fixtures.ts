@@ -8,6 +8,7 @@ import { readBootState } from "../src/core/read-state.ts";
 import type { BootEntry, Firmware } from "../src/core/state.ts";
 import { bootChecksum } from "../src/deployment.ts";
 import { makeDirectories, writeDurably } from "../src/esp-fs.ts";
+import { listKernelFiles } from "../src/kernels.ts";
 import type { BootableDeployment } from "../src/port.ts";
 import { SimEsp } from "../src/testing/index.ts";
 
@@ -31,9 +32,9 @@ export const bootFiles = async (d: BootableDeployment) => {
 export async function espWithOne(options: { capacityBytes?: number; stamp?: MirrorStamp } = {}): Promise<SimEsp> {
   const esp = new SimEsp(options);
   await makeDirectories(esp, ESP_PATHS.entries);
-  const { kernel, initramfs, bootcsum } = await bootFiles(deployment(1));
-  await writeDurably(esp, kernelPaths(bootcsum).kernel, kernel);
-  await writeDurably(esp, kernelPaths(bootcsum).initramfs, initramfs);
+  const files = await bootFiles(deployment(1));
+  const { bootcsum } = files;
+  for (const [path, content] of listKernelFiles(files)) await writeDurably(esp, path, content);
   const entry: BootEntry = {
     id: "keelson-1",
     number: 1,

@@ -17,6 +17,14 @@ set() { declare -g "$1"; }
 serial() { false; }
 sleep() { :; }
 reboot() { exit; }
+grub_platform=pc
+insmod() { :; }
+hashsum() {
+  local wanted path
+  is_readable "$4" && read -r wanted path <"$4" && is_readable "($root)$path" || return
+  # gzip ends its output with the CRC-32 and the length of its input.
+  [[ $(gzip -c <"($root)$path" | tail -c8 | od -An -N4 -tx4) = " $wanted" ]]
+}
 is_readable() { [[ -f $1 && " $UNREADABLE " != *" $1 "* ]]; }
 source() { ! is_readable "$1" || builtin source "$1"; :; }
 linux() { is_readable "($root)$1" && kernel="$*"; }

@@ -163,7 +163,7 @@ describe("the only disk", () => {
     });
   });
 
-  it.each([/vmlinuz$/, /initramfs$/, /keelson-2\.cfg$/, /grubenv$/, /grub\.cfg$/, /\.EFI$/])(
+  it.each([/vmlinuz$/, /crc32$/, /initramfs$/, /keelson-2\.cfg$/, /grubenv$/, /grub\.cfg$/, /\.EFI$/])(
     "boots again after damage to %s",
     async (pattern) => {
       expect(await listNamed()).toEqual(["B"]);
@@ -204,6 +204,21 @@ describe("GRUB", () => {
     },
   );
 
+  const damage = async ({ esp }: Disk, pattern: RegExp) => {
+    const path = (await readdir(esp, { recursive: true })).find((name) => pattern.test(name));
+    await writeFile(`${esp}/${path}`, "damaged");
+  };
+
+  it("starts no kernel with wrong contents while the other disk has the right one", async () => {
+    await damage(first, /vmlinuz$/);
+    expect(await Array.fromAsync([1, 2, 3], async () => (await start()).from)).toEqual([1, 1, 1]);
+  });
+
+  it("starts a kernel whose checksum is damaged on both disks", async () => {
+    for (const disk of [first, second]) await damage(disk, /crc32$/);
+    expect(await start()).toEqual({ entry: "keelson-1", from: 0 });
+  });
+
   it("gives a trial three tries, even if the first disk cannot count them", async () => {
     await server.control.writeTrial(deployment(2));
     const entries = await Array.fromAsync([1, 2, 3, 4], async () => (await start(false)).entry);
@@ -211,7 +226,7 @@ describe("GRUB", () => {
   });
 });
 
-it.each([/vmlinuz$/, /initramfs$/, /keelson-1\.cfg$/, /grubenv$/, /debian\/grub\.cfg$/, /\.EFI$/])(
+it.each([/vmlinuz$/, /crc32$/, /initramfs$/, /keelson-1\.cfg$/, /grubenv$/, /debian\/grub\.cfg$/, /\.EFI$/])(
   "names a disk that returns wrong contents for %s",
   async (pattern) => {
     const path = (await readdir(second.esp, { recursive: true })).find((name) => pattern.test(name));
@@ -221,7 +236,7 @@ it.each([/vmlinuz$/, /initramfs$/, /keelson-1\.cfg$/, /grubenv$/, /debian\/grub\
 );
 
 describe.each([/keelson-1\.conf$/, /keelson-1\.cfg$/])("one wrong character in %s", (pattern) => {
-  it.each([/(?<=\/keelson\/)\w/, /(?<=\/keelson\/deploy\/)\w/])(
+  it.each([/(?<=linux \/keelson\/)\w/, /(?<=\/keelson\/deploy\/)\w/])(
     "at %s does not spread to the other disk",
     async (place) => {
       const name = (await readdir(first.esp, { recursive: true })).find((each) => pattern.test(each));

@@ -10,7 +10,7 @@ import {
   grubConfig,
   grubEntryPath,
   grubenvFromView,
-  kernelPaths,
+  listKernelFiles,
   uefiGrubConfig,
 } from "@keelson/boot";
 import { EFI_NAMES } from "./flavor.ts";
@@ -48,8 +48,7 @@ export function uefiLoaders<T>(
 export function espFiles(
   options: Omit<EspOptions, "target" | "workDir" | "sizeMiB" | "volumeId">,
 ): Map<string, Uint8Array> {
-  const { entry } = options;
-  const paths = kernelPaths(entry.bootcsum);
+  const { entry, kernel, initramfs } = options;
   const text = (content: string) => new TextEncoder().encode(content);
   return new Map([
     ...uefiLoaders(options, options.architecture).map(
@@ -60,8 +59,7 @@ export function espFiles(
     [ESP_PATHS.grubConfig, text(grubConfig())],
     [ESP_PATHS.grubenv, encodeGrubenv(grubenvFromView({ default: entry.id }))],
     [grubEntryPath(entry.id), text(formatGrubEntry(entry))],
-    [paths.kernel, options.kernel],
-    [paths.initramfs, options.initramfs],
+    ...listKernelFiles({ bootcsum: entry.bootcsum, kernel, initramfs }),
   ]);
 }
 

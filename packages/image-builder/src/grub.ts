@@ -9,7 +9,9 @@ export const GRUB_DIRECTORY = "/usr/lib/grub/i386-pc";
 
 /** Modules that `grub.cfg` needs. They are built in, since nodes have no module files. */
 export const GRUB_MODULES =
-  "biosdisk part_gpt fat linux boot loadenv test configfile normal echo sleep reboot serial terminal".split(" ");
+  "biosdisk part_gpt fat linux boot loadenv test configfile normal echo sleep reboot serial terminal hashsum gcry_crc".split(
+    " ",
+  );
 
 /** The number of disks on which GRUB looks for its script. */
 const DISKS_MAX = 8;

@@ -9,7 +9,9 @@ import {
   entryOptions,
   kernelPaths,
   loaderConf,
+  MIRROR_SCRIPTS,
   MountedEsp,
+  mirrorGrubConfig,
   PARTITION_NAMES,
   planTransition,
   readBootState,
@@ -192,6 +194,25 @@ describe.skipIf(problem !== undefined)("a system on trial that cannot boot", () 
       expect(await runUntilGood(dir, disk, firmware)).toEqual(["good"]);
       const { grub } = await readDisk(dir, disk, espOffset);
       expect(grub).toEqual({ default: "keelson-1", trial: { id: "keelson-2", triesLeft: TRIES - 1, triesDone: 1 } });
+    },
+    scaled(BOOTS_MS + 60_000),
+  );
+
+  it(
+    "because its kernel has wrong contents is not started by the script of a mirror on BIOS",
+    async () => {
+      await using dir = await tempDir("loaders");
+      // The header stays intact, so GRUB can load it.
+      const kernel = (await readFile(base.kernel)).fill(0, 1 << 20, (1 << 20) + 512);
+      const { disk } = await makeDisk(dir, base, async ({ bootcsum }) => [
+        [kernelPaths(bootcsum).kernel, kernel],
+        ...MIRROR_SCRIPTS.map((path): [string, Uint8Array] => [path, Buffer.from(mirrorGrubConfig())]),
+      ]);
+      expect(await runUntilGood(dir, disk, "bios")).toEqual(["good"]);
+      expect((await readFile(dir.join("serial"), "latin1")).match(/HASH MISMATCH|: OK/g)).toEqual([
+        "HASH MISMATCH",
+        ": OK",
+      ]);
     },
     scaled(BOOTS_MS + 60_000),
   );

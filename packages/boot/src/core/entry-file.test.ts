@@ -30,8 +30,9 @@ describe("entry files", () => {
   });
 
   it("formats an entry for GRUB with every word quoted", () => {
-    expect(formatGrubEntry(entry)).toBe(
-      `# version 0.2.0\nif linux /keelson/${"c".repeat(64)}/vmlinuz 'quiet' 'root=PARTLABEL=root' ` +
+    expect(formatGrubEntry(entry)).toMatch(/^# version 0\.2\.0\n/);
+    expect(formatGrubEntry(entry)).toContain(
+      `\nif linux /keelson/${"c".repeat(64)}/vmlinuz 'quiet' 'root=PARTLABEL=root' ` +
         `'ostree=/ostree/deploy/keelson/deploy/${DEPLOYMENT}' 'keelson.entry=keelson-7' 'keelson.loader=grub'; ` +
         `then initrd /keelson/${"c".repeat(64)}/initramfs; fi\n`,
     );

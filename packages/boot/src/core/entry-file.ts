@@ -1,7 +1,7 @@
 import { isPortable, PORTABLE } from "./argument-rules.ts";
 import { entryId } from "./entry-name.ts";
 import { BootEntryError, BootStateError } from "./errors.ts";
-import { deploymentOf, kernelPaths } from "./layout.ts";
+import { deploymentOf, kernelCrcPath, kernelPaths } from "./layout.ts";
 import type { BootEntry } from "./state.ts";
 
 const LOADER_ARGUMENT = "keelson.loader=";
@@ -56,13 +56,26 @@ export function parseEntryFile(number: number, text: string): BootEntry {
   return { id, number, deployment, bootcsum, options, version };
 }
 
-/** Formats an entry for GRUB. Quotes all words, because `;` and `&` end a command in GRUB's script language. */
+/**
+ * Formats an entry for GRUB. Quotes all words, because `;` and `&` end a command in GRUB's script language.
+ *
+ * If the script sets `checks`, the entry loads no kernel that fails its checksum. The check has to come first, because
+ * GRUB loses the arguments of a kernel that replaces a loaded one.
+ */
 export function formatGrubEntry(entry: BootEntry): string {
   checkOptions(entry.options);
   const { kernel, initramfs } = kernelPaths(entry.bootcsum);
   const words = [...entry.options.split(" "), `${LOADER_ARGUMENT}grub`].map((word) => `'${word}'`);
   const comment = entry.version === undefined ? "" : `# version ${entry.version}\n`;
-  return `${comment}if linux ${kernel} ${words.join(" ")}; then initrd ${initramfs}; fi\n`;
+  return `${comment}set crc="($root)${kernelCrcPath(entry.bootcsum)}"
+set damaged=""
+if [ -n "$checks" -a -f "$crc" ]; then
+  if ! hashsum --hash crc32 --check "$crc"; then set damaged=1; fi
+fi
+if [ -z "$damaged" ]; then
+if linux ${kernel} ${words.join(" ")}; then initrd ${initramfs}; fi
+fi
+`;
 }
 
 /** Parses an entry for GRUB. @throws BootStateError it has no kernel or deployment */

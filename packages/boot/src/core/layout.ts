@@ -34,6 +34,11 @@ export function kernelPaths(bootcsum: string): { directory: string; kernel: stri
   return { directory, kernel: `${directory}/vmlinuz`, initramfs: `${directory}/initramfs` };
 }
 
+/** Returns the path of the file with a kernel's checksum for GRUB. */
+export function kernelCrcPath(bootcsum: string): string {
+  return `${kernelPaths(bootcsum).kernel}.crc32`;
+}
+
 /** Returns the path of an entry's file for GRUB. */
 export function grubEntryPath(id: string): string {
   return `${ESP_PATHS.grub}/${id}.cfg`;

@@ -23,6 +23,15 @@ function start {
 }`;
 
 /**
+ * A kernel with wrong contents can hang a BIOS machine before any watchdog runs, so the entries check it. Debian's
+ * signed GRUB for UEFI has no command for that, and neither has the GRUB that version 0.6.0 has installed.
+ */
+const FIND_CHECK = `set checks=""
+if [ "$grub_platform" = pc ]; then
+  if insmod hashsum; then set checks=1; fi
+fi`;
+
+/**
  * Sets `best` to the ESP that `compareEsps` prefers. A damaged grubenv names no mirror, and then any other one is
  * better.
  */
@@ -75,8 +84,8 @@ if [ -n "$left" ]; then
 fi`;
 
 /**
- * Sets `sources` to the ESPs whose files are tried. GRUB starts a kernel even if the initramfs is unreadable or either
- * file has wrong contents. So the ESPs take turns, until a boot gets far enough to raise the generation.
+ * Sets `sources` to the ESPs whose files are tried. GRUB starts a kernel even if the initramfs is unreadable or has
+ * wrong contents. So the ESPs take turns, until a boot gets far enough to raise the generation.
  */
 const TAKE_TURNS = `set sources="$best $other"
 if [ "$other_turn" = "$best_generation" ]; then
@@ -87,11 +96,16 @@ elif [ -n "$other" ]; then
   save_env --file "($other)/grub/grubenv" turn
 fi`;
 
+/** The last attempt does without the check, since the checksum may be what is damaged. */
 const START = `for esp in $sources; do start "$esp" "$entry"; done
 if [ "$entry" != "$default" ]; then
   for esp in $sources; do start "$esp" "$default"; done
 fi
 if [ -n "$other" -a "$other_default" != "$default" ]; then start "$other" "$other_default"; fi
+if [ -n "$checks" ]; then
+  set checks=""
+  for esp in $sources; do start "$esp" "$default"; done
+fi
 sleep 5
 reboot`;
 
@@ -104,6 +118,7 @@ export function mirrorGrubConfig(): string {
     "# Written by Keelson OS; the same on every mirror. State is in grubenv, entries in keelson-N.cfg.",
     ...CONSOLE_SETUP,
     FUNCTIONS,
+    FIND_CHECK,
     FIND_BEST,
     FIND_OTHER,
     CHOOSE_ENTRY,

@@ -4,14 +4,14 @@ import { formatEntryFile, formatGrubEntry } from "../core/entry-file.ts";
 import { formatEntryName } from "../core/entry-name.ts";
 import { BootStateError } from "../core/errors.ts";
 import { grubenvFromView } from "../core/grubenv.ts";
-import { ESP_PATHS, grubEntryPath, kernelPaths } from "../core/layout.ts";
+import { ESP_PATHS, grubEntryPath } from "../core/layout.ts";
 import { encodeStamped, type MirrorStamp, readStamp } from "../core/mirror.ts";
 import type { EspListing } from "../core/plan.ts";
 import { readBootState } from "../core/read-state.ts";
 import type { BootEntry } from "../core/state.ts";
 import type { BootFiles } from "../deployment.ts";
 import { type EspFs, writeDurably } from "../esp-fs.ts";
-import { isIntact } from "../kernels.ts";
+import { isIntact, listKernelFiles } from "../kernels.ts";
 import { isKnownLoader, type KnownLoaders } from "./known-loaders.ts";
 
 /** What the running system knows about its boot. */
@@ -62,8 +62,7 @@ async function listLostKernels(
     if (await isIntact(esp, bootcsum)) continue;
     const original = await system.readBootFiles(deployment);
     if (original.bootcsum !== bootcsum) throw new BootStateError(`the deployment of ${id} has another kernel`);
-    files.set(kernelPaths(bootcsum).kernel, original.kernel);
-    files.set(kernelPaths(bootcsum).initramfs, original.initramfs);
+    for (const [path, content] of listKernelFiles(original)) files.set(path, content);
   }
   return files;
 }
