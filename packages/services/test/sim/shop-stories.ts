@@ -43,3 +43,12 @@ export async function recover({ sim: original }: SimShop, slowMs = 100) {
   const plan = (await user.call("listOperations", {})).operations.flatMap((one) => one.plan ?? []).join("\n");
   return { sim, started, plan };
 }
+
+/** Changes the secret while the database cannot be backed up, so its last backup has the earlier value. */
+export async function changeSecretUnsaved({ sim, operator }: SimShop): Promise<void> {
+  sim.disks.onTask = ({ task }) => {
+    if (task.type === "backup" && task.volumes.some(({ path }) => path === ROWS)) throw new Error("the disk is full");
+    return 200;
+  };
+  await operator.setSecret("key", "two");
+}

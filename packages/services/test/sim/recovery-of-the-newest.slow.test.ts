@@ -1,0 +1,253 @@
+// Which of several backups, logs and copies a recovery chooses.
+
+import { describe, expect, it, onTestFinished } from "vitest";
+import { DAY_MS, HOUR_MS } from "../../src/backups/core/policy.ts";
+import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
+import { describeShop } from "../../src/testing/sim-shop.ts";
+import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
+import { changeSecretUnsaved, LOGGED, recover, start } from "./shop-stories.ts";
+
+describe("a recovery takes the newest data", () => {
+  const readRows = (sim: SimVolumes) => sim.volume("shop_db").backups.at(-1)?.id ?? "none";
+  const deployAs = async (
+    { shop, operator }: Awaited<ReturnType<typeof start>>,
+    project: string,
+    file: FileService,
+  ) => {
+    const service = defineService(file);
+    const runtime = { ...service.runtime, project };
+    await operator.call("deploy", { services: [{ ...service, name: `${project}-${file.name}`, runtime }] });
+    await shop.settle();
+  };
+  const database = { version: 1, image: "db:1", replicas: 1, minReadyMs: 0 };
+
+  it("of a volume that has moved to another project", async () => {
+    const story = await start({});
+    const { shop, sim, operator, pass } = story;
+    await operator.call("destroyService", {}, "shop-db");
+    await shop.settle();
+    await deployAs(story, "store", { ...database, name: "db", declared: ["/data"], mounts: { "/data": "shop_db" } });
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan.match(/the volume shop_db .*/g)).toEqual([expect.stringContaining(readRows(sim))]);
+  });
+
+  it("of a database with a log that has moved to another project", async () => {
+    const story = await start();
+    const { shop, operator, pass } = story;
+    for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+    await shop.settle();
+    await deployAs(story, "store", { name: "db", ...database, ...LOGGED });
+    await pass(3);
+    expect((await recover(shop)).plan).toContain("the volume shop_db replays its log");
+  });
+
+  it("of a volume that another project reads", async () => {
+    const story = await start({});
+    const { sim, operator, pass } = story;
+    await deployAs(story, "admin", { ...database, name: "viewer", mounts: { "/view:ro": "shop_db" } });
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await operator.call("planRestore", { volume: "shop" })).plan.join()).toContain(readRows(sim));
+  });
+
+  it.each([
+    ["without a log", {}],
+    ["with a log", LOGGED],
+  ])("%s, after the clock has been a year ahead", async (_, db) => {
+    const { shop, sim, pass, problems } = await start(db);
+    await sim.skip(365 * DAY_MS);
+    await pass(2);
+    await sim.skip(-365 * DAY_MS);
+    await pass(6);
+    expect(await problems()).not.toContain("recoverable only");
+    expect((await recover(shop)).plan).toMatch(/^shop returns to the restore point \w+ of 2026-/);
+  });
+
+  it("after the log has been turned off", async () => {
+    const { shop, sim, operator, pass } = await start();
+    const services = describeShop(1).map(defineService);
+    await operator.call("deploy", { services, forgetData: ["shop_log"] });
+    await shop.settle();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await recover(shop)).started).toContain("shop-db@1.service");
+  });
+
+  it("that an undo has not given up", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const wanted = readRows(sim);
+    await shop.restore({ volume: "shop_db", atMs });
+    await sim.skip(HOUR_MS);
+    await pass(2);
+    expect(readRows(sim)).not.toBe(wanted);
+    await operator.call("undoVolume", { volume: "shop_db" });
+    await shop.settle();
+    await pass(2);
+    expect((await recover(shop)).plan).toContain(`(the backup ${wanted})`);
+  });
+
+  it.each([false, true])(
+    "that a second restore has returned to (after another try and its undo: %s)",
+    async (isUndone) => {
+      const { shop, sim, operator, pass, now } = await start({});
+      const atMs = now();
+      await sim.skip(DAY_MS);
+      await pass(2);
+      const wanted = readRows(sim);
+      const laterMs = now();
+      await shop.restore({ volume: "shop_db", atMs });
+      await sim.skip(HOUR_MS);
+      await pass(2);
+      expect(readRows(sim)).not.toBe(wanted);
+      await shop.restore({ volume: "shop_db", atMs: laterMs });
+      if (isUndone) {
+        await shop.restore({ volume: "shop_db", atMs });
+        await operator.call("undoVolume", { volume: "shop_db" });
+        await shop.settle();
+      }
+      await pass(2);
+      expect((await recover(shop)).plan).toContain(`(the backup ${wanted})`);
+    },
+  );
+
+  it("up to a time before the database got another volume", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    const file = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db", "/more": "shop_more" } });
+    await shop.deploy(file);
+    await operator.call("runBackup", { volumes: ["shop"] });
+    await pass(3);
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
+    await expect(recovery.user.deploy(file)).rejects.toThrow("the volume shop_more has not been restored");
+    await recovery.user.call("restoreBackup", { volume: "shop_more" });
+    await recovery.sim.settle();
+    await recovery.user.deploy(file);
+    await recovery.user.settle();
+    expect(await recovery.user.listRunning("db")).toEqual(["v2"]);
+  });
+
+  it("up to a time before a service was added, which then does not start empty", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    const file = [...describeShop(1, undefined, {}), { name: "mail", ...database, mounts: { "/data": "shop_mail" } }];
+    await shop.deploy(file);
+    await operator.call("runBackup", { volumes: ["shop"] });
+    await pass(3);
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    await expect(recovery.user.deploy(file)).rejects.toThrow("fleetctl backup restore shop_mail --machine");
+    await recovery.user.call("restoreBackup", { volume: "shop_mail", machineId: "n1" });
+    await recovery.sim.settle();
+    await recovery.user.deploy(file);
+    await recovery.user.settle();
+    expect(await recovery.user.listRunning("mail")).toEqual(["v1"]);
+  });
+
+  it("of a volume that is no longer a log", async () => {
+    const { shop, sim, pass } = await start();
+    await shop.deploy(describeShop(1, undefined, { mounts: LOGGED.mounts }));
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await recover(shop)).plan).toContain("the volume shop_log returns to");
+  });
+
+  it("of the database, although the uploads have had no backup since a deploy", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const { id } = sim.volume("shop_uploads");
+    sim.disks.onTask = ({ task }) => {
+      const isDeployed = sim.view.get("service", "shop-web")?.good?.revision === 2;
+      if (isDeployed && task.type === "backup" && task.volumes.some((one) => one.id === id)) throw new Error("EIO");
+      return 100;
+    };
+    await operator.deploy(describeShop(2));
+    await shop.settle();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan).toContain(readRows(sim));
+    expect(plan).toContain("WARNING: the volume shop_uploads has no backup that has run with this release");
+  });
+
+  it("of the uploads, although a rollback has brought back the code of much older ones", async () => {
+    const { shop, sim, operator, pass } = await start();
+    await shop.deploy(describeShop(2, undefined, LOGGED));
+    await sim.skip(2 * DAY_MS);
+    const { id } = sim.volume("shop_uploads");
+    sim.disks.onTask = ({ task }) => {
+      const isBack = sim.view.get("service", "shop-web")?.good?.revision === 3;
+      if (isBack && task.type === "backup" && task.volumes.some((one) => one.id === id)) throw new Error("EIO");
+      return 100;
+    };
+    await operator.call("rollback", {}, "shop-web");
+    await shop.settle();
+    await pass(3);
+    const newest = sim.volume("shop_uploads").backups.at(-1)?.id;
+    const { choices } = (await recover(shop)).sim.view.get("restore", "shop") ?? {};
+    expect(choices?.find(({ volume }) => volume === id)?.from?.backup).toBe(newest);
+  });
+
+  it("of the database, although another one has been stopped since a restore", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const mounts = { "/data": "shop_stats", "/log": "shop_log" };
+    const stats = { name: "stats", version: 1, replicas: 1, declared: ["/data"], mounts, backupLog: "/log" };
+    await shop.deploy([...describeShop(1), stats]);
+    await sim.skip(HOUR_MS);
+    await pass(3);
+    const atMs = now() - 70_000;
+    await operator.call("scale", { replicas: 0 }, "shop-stats");
+    await shop.settle();
+    await shop.restore({ atMs, exactMs: atMs });
+    await sim.skip(2 * DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan).toContain(readRows(sim));
+    expect(plan).not.toContain("WARNING");
+  });
+
+  it("of the uploads, soon after only the database has returned to a time before a deploy", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const backup = sim.volume("shop_db").backups.at(-1)?.id;
+    await shop.deploy(describeShop(1).map((one) => (one.name === "web" ? { ...one, image: "web:later" } : one)));
+    await pass(2);
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(2);
+    const uploads = sim.volume("shop_uploads").backups.at(-1)?.id;
+    await shop.restore({ volume: "shop_db", backup });
+    await pass(3);
+    expect((await recover(shop)).plan).toMatch(new RegExp(`shop_uploads returns to .*the backup ${uploads}`));
+  });
+
+  it("with the password of the database's backup, although the uploads are newer", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const content = sim.view.get("secret", "key")?.content;
+    await changeSecretUnsaved(shop);
+    await shop.settle();
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(3);
+    const recovered = await recover(shop);
+    expect(recovered.plan).toContain("the secret key returns to its value of that time");
+    expect(recovered.sim.view.get("secret", "key")?.content).toBe(content);
+  });
+});
+
+it("recovers a stopped database to the time of its restore, and not to the end of its log", async () => {
+  const { shop, operator, pass, now } = await start();
+  const atMs = now();
+  await pass(5);
+  await operator.call("stopProject", {}, "shop");
+  await shop.settle();
+  await shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+  await pass(3);
+  const { sim } = await recover(shop);
+  expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});
