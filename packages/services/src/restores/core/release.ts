@@ -18,6 +18,7 @@ import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
+import { describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
@@ -128,8 +129,12 @@ export function checkRelease(
   const lostPorts = files.saved.flatMap((one) => explainLostWayIn(view, one, [...untouched, ...records]) ?? []);
   if (lostPorts.length > 0 && !isForced)
     throw new ServiceError(`${lostPorts[0]}. Add --force, and deploy the earlier files afterwards`);
+  const reopened = describeReopened(view, restore.project, records);
+  if (reopened.length > 0 && !isForced)
+    throw new ServiceError(`${reopened.join(". ")}. Add --force to accept that, or restore single volumes`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
-  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss]), ...lostPorts, ...endedLogs];
+  const lostHosts = places.length === 0 ? [] : [loss];
+  return [...records.flatMap(describeAmendments), ...lostHosts, ...lostPorts, ...reopened, ...endedLogs];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */
