@@ -1,6 +1,6 @@
 // A deploy can move a host, a port or an alias to another service. The first service keeps it until the second one has
 // run, and for good if that fails, because otherwise nobody would answer there.
-import { ACCESS_KINDS, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import {
   type DeploymentRecord,
   LIST_MAX,
@@ -15,11 +15,11 @@ import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { exceeds } from "../traffic/core/access/access-lists.ts";
 import { hasOldReplicas, listHostRules, readWays } from "../traffic/core/host-rules.ts";
-import { buildRules, isSamePlace, type Place } from "../traffic/core/host-settings.ts";
+import { buildRules, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
-import { amend, amendBoth } from "./amendments.ts";
+import { addYielded, amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
-import { isHttpPort, readExposure } from "./exposure.ts";
+import { guardPlace, isHttpPort, readExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /**
@@ -30,8 +30,10 @@ import { type Difference, isLive, type NextState } from "./next-state.ts";
 export function noteMoves(next: NextState): void {
   const orphans = next.listOrphans().map(({ name }) => name);
   const isDeploy = next.author === "deploy";
-  for (const proposal of isDeploy || orphans.length > 0 ? next.proposals.values() : []) {
+  for (const proposal of next.proposals.values()) {
     const { name, wanted, good } = next.get(proposal.name);
+    // Scaling, a restart and a new secret keep the release, and with it the moves.
+    if (!isDeploy && wanted.release === next.view.listedService(name)?.wanted.release) continue;
     const gained = listClaims(name, wanted).filter(({ subject }) => !(good && findClaim(name, good, subject)));
     const moves = listWatchedReplacements(next, name);
     for (const claim of gained) {
@@ -44,11 +46,14 @@ export function noteMoves(next: NextState): void {
     }
     if (isDeploy) checkPublished(next, proposal);
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
-    for (const move of moves) if (move.from !== name) forgetEarlierMove(next, move);
+    for (const move of moves.filter(({ from }) => from !== name)) {
+      forgetEarlierMove(next, move);
+      keepPathsRestricted(next, move);
+    }
   }
 }
 
-/** A deploy keeps the service that it replaces until its end. A deploy that interrupts it goes on with that. */
+/** A deploy keeps the service that it replaces until its end. A command that interrupts it goes on with that. */
 function listWatchedReplacements({ view }: NextState, name: string): Move[] {
   const receiver = view.listedService(name);
   if (!isLive(receiver)) return [];
@@ -80,6 +85,20 @@ function forgetEarlierMove(next: NextState, { from, subject }: Move): void {
   const earlier = wanted.amendments?.moves ?? [];
   const moves = earlier.filter((one) => one.subject !== subject);
   if (moves.length < earlier.length) next.update(from, { wanted: amend(wanted, wanted.settings, { moves }) });
+}
+
+/** As long as the first service answers at a host that it gives up, the restricted paths below keep their lists. */
+function keepPathsRestricted(next: NextState, { from, host }: Move): void {
+  if (host === undefined || !next.proposals.has(from)) return;
+  const rules = listHostRules(next.view.listedServices());
+  const own = rules.filter(({ service }) => service === from);
+  const { wanted } = next.get(from);
+  const asked = listWantedRules(next.list());
+  const isBelow = (rule: HostRule) => listEnclosing([host], rule).length > 0 && !isSamePlace(host, rule);
+  const dropped = own.filter((rule) => isBelow(rule) && !asked.some((one) => isSamePlace(one, rule)));
+  const limits = dropped.map((rule) => guardPlace(rule, resolveAccess(rules, rule)));
+  const stricter = limits.filter((limit) => exceeds(resolveAccess(rules, host), limit));
+  next.update(from, { wanted: addYielded(wanted, stricter) });
 }
 
 function findMove(next: NextState, receiver: string, { subject }: Claim): Move | undefined {

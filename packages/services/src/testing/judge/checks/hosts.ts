@@ -1,10 +1,10 @@
 // Who gets through each host and path, and which service owns it.
-import { type HostRule, listEnclosing, type Table } from "@keelson/proxy/core";
+import { type HostRule, listEnclosing, resolveAccess, type Table } from "@keelson/proxy/core";
 import { parsePlace, unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, listDoomed, type Model, type Rest, type Typed } from "../model.ts";
 import { isServing, listEndpoints, listServers, type Observation } from "../observation.ts";
 import { demand } from "../promises.ts";
-import type { Service } from "../script.ts";
+import type { Command, Service } from "../script.ts";
 import { listRules, type Verdicts, visit } from "../visitors.ts";
 
 /** Returns the rules of a file, followed by those that the ingress has for all other services. */
@@ -35,6 +35,18 @@ function withPresentHosts(service: Service, { table }: Observation): Service {
 
 const hasList = ({ logins, allowedClients }: HostRule): boolean => (logins ?? allowedClients) !== undefined;
 
+const isReturn = ({ verb }: Command): boolean => ["rollback", "restore", "undo"].includes(verb);
+
+/** Returns the present paths of a file's services, with the lists that those paths will have on their new hosts. */
+function listRenamedPaths(file: readonly Service[], before: Observation): HostRule[] {
+  const wanted = combineRules(file, before);
+  const present = before.table?.ingress?.hosts ?? [];
+  return file.flatMap(listRules).flatMap((rule) => {
+    const twins = present.filter(({ service, prefix }) => service === rule.service && prefix === rule.prefix);
+    return twins.map(({ host }) => ({ ...rule, ...resolveAccess(wanted, rule), host }));
+  });
+}
+
 export class HostCheck implements Check {
   readonly #model: Model;
   /** The visitors whom a deploy has asked to admit, as long as that deploy may still take effect. */
@@ -60,7 +72,7 @@ export class HostCheck implements Check {
     const before = { ...typed.before, table: typed.before.table ?? this.#lastTable };
     this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
     // Until a service has returned to its path, the one above may refuse visitors whom both had admitted.
-    if (command.verb === "rollback" && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
+    if (isReturn(command) && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
     if (command.verb === "rollback") this.#inviteToUnserved(before);
     if (command.verb !== "deploy") return;
     const doomed = listDoomed(typed);
@@ -73,6 +85,7 @@ export class HostCheck implements Check {
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
     const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
     this.#invite(combineRules(onPresentHosts, before).filter(hasList));
+    this.#invite(listRenamedPaths(command.file, before).filter(hasList));
     const withAdmin = onPresentHosts.map((one, i) => ({
       ...one,
       keys: { ...one.keys, admin: command.file[i]?.keys.admin },
@@ -127,10 +140,11 @@ export class HostCheck implements Check {
     if (only === undefined) return;
     if (only.command.verb === "deploy") this.#verifyAnswered(only, rest.now);
     if (only.command.verb === "deploy") this.#verifyReverted(only, rest.now);
+    if (only.command.verb === "deploy") this.#verifyRetained(only, rest.now);
     if (!hasSucceeded(only, rest.now)) return;
     if (only.command.verb === "deploy") this.#verifyDeploy(only.command.file, rest.now);
     if (only.command.verb === "rollback") this.#verifyStillServed(only.before, rest.now);
-    if (["rollback", "restore", "undo"].includes(only.command.verb)) this.#verifyHostNames(only.before, rest.now);
+    if (isReturn(only.command)) this.#verifyHostNames(only.before, rest.now);
   }
 
   learn({ now }: Rest): void {
@@ -196,6 +210,18 @@ export class HostCheck implements Check {
         command.file.some(({ name }) => name === service) && now.services.get(service)?.phase === "reverted";
       const isIntruder = hasFailed && isAdmitted && last?.service === service && !last.isAdmitted;
       demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches the old code of ${service}`);
+    }
+  }
+
+  /** A service that keeps a host because its move has failed asks for a password wherever it did before. */
+  #verifyRetained({ command, before }: Typed, now: Observation): void {
+    const earlier = visit(before.table?.ingress?.hosts);
+    const hostless = command.file.filter(({ keys }) => keys.host === undefined).map(({ name }) => name);
+    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
+      const last = earlier.get(visitor);
+      const wasRefused = last?.service === service && !last.isAdmitted;
+      const isIntruder = isAdmitted && wasRefused && visitor.startsWith("nobody") && hostless.includes(service);
+      demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches ${service}, which has kept its host`);
     }
   }
 
