@@ -8,7 +8,7 @@ import { readState } from "../replicas/core/rollout/states.ts";
 import { readCircumstances } from "./commit.ts";
 import { planSecrets } from "./core/commands/adjustments.ts";
 import type { Plan } from "./core/plan.ts";
-import { hasFailedWith, refreshSecrets } from "./core/today.ts";
+import { awaitsSecrets, hasFailedWith, refreshSecrets } from "./core/today.ts";
 import { storedProposal } from "./stored.ts";
 
 /** Reports whether a revert has left a service with an earlier value of a secret. A migration does not run again, so it is left alone. */
@@ -16,6 +16,7 @@ export function hasRevertedSecrets(view: ServiceView, record: ServiceRecord): bo
   const { wanted } = record;
   if (!["reverted", "revert-failed"].includes(readState(record)) || isMigration(wanted)) return false;
   if (wanted.runtime.secrets.every(({ name, content }) => view.get("secret", name)?.content === content)) return false;
+  if (awaitsSecrets(view, record)) return false;
   const deployment = findDeployment(view, record);
   return deployment === undefined || !isOpen(deployment);
 }

@@ -515,6 +515,20 @@ it("gives a restart the secret with which the service has failed before", async 
   expect(read()?.wanted.runtime.secrets).toEqual([{ name: "key", content: sim.view.get("secret", "key")?.content }]);
 });
 
+it("gives an application a new secret as soon as its slow database has it", async () => {
+  const db = { name: "db", version: 1, replicas: 1, mounts: { "/data": "db" }, secrets: ["key"] };
+  const { sim, user, read } = await start([db, web(1, { after: ["db"] })]);
+  const first = read()?.good?.runtime.secrets;
+  sim.onProbe = (unit) => (unit === "shop-db@1.service" ? "it is starting" : undefined);
+  await user.setSecret("key", "second");
+  await sim.fleet.run(60_000);
+  expect([read("db")?.phase, read()?.wanted.runtime.secrets]).toEqual(["paused", first]);
+
+  sim.onProbe = () => undefined;
+  await sim.fleet.until("the application is deployed", () => read()?.phase === "deployed");
+  expect(read()?.good?.runtime.secrets).toEqual([{ name: "key", content: sim.view.get("secret", "key")?.content }]);
+});
+
 it("asks for the number of a release after a rollback has failed halfway", async () => {
   const db = (version: number) => ({ name: "db", version, replicas: 1, mounts: { "/data": "db" } });
   const file = (version: number) => [db(version), web(version, { after: ["db"], timeoutMs: 8_000 })];

@@ -10,8 +10,10 @@ import {
   type ServiceRecord,
   Settings,
   type Spec,
+  specsOf,
 } from "@keelson/service-records/schemas";
 import { isPartOf } from "../../core/catalog.ts";
+import { listPrerequisites } from "../../core/dependencies.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { isMigration } from "../../core/revisions.ts";
@@ -78,9 +80,19 @@ export function renewSecrets(view: ServiceView, stored: Proposal): Proposal {
  */
 export function renewRevertedSecrets(view: ServiceView, stored: Proposal): Proposal {
   const record = view.listedService(stored.name);
-  if (record?.isReverted !== true) return stored;
+  if (record?.isReverted !== true || awaitsSecrets(view, record)) return stored;
   const renewed = renewSecrets(view, stored);
   return hasFailedWith(record, renewed) ? stored : renewed;
+}
+
+/** Reports whether a service shares a secret with one that it needs, such as its database, which lacks today's value. */
+export function awaitsSecrets(view: ServiceView, { name, wanted }: ServiceRecord): boolean {
+  const needed = listPrerequisites(view, name).flatMap((other) => view.listedService(other) ?? []);
+  const specs = needed.flatMap(specsOf).filter(({ runtime }) => !runtime.isJob);
+  const outdated = specs
+    .flatMap(({ runtime }) => runtime.secrets)
+    .filter((secret) => view.get("secret", secret.name)?.content !== secret.content);
+  return outdated.some((secret) => wanted.runtime.secrets.some((own) => own.name === secret.name));
 }
 
 /** Reports whether a rollout of the same revision with the same secrets has failed. */

@@ -114,13 +114,15 @@ function endsProtection(record: ServiceRecord): boolean {
 }
 
 /**
- * If only settings were changed, the revision itself is still good. So is a new secret that the good code has accepted.
+ * If only settings were changed, the revision itself is still good. So is a new secret that the good code has accepted,
+ * or has not tried because it was still waiting for another service.
  */
 function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
   const { wanted, good } = record;
   const hasSameCode = good !== undefined && findCode(record, wanted.revision) === findCode(record, good.revision);
   const hasSucceeded = findEntry(record, wanted.revision)?.outcome === "deployed";
-  const isGood = wanted.revision === good?.revision || (hasSameCode && hasSucceeded);
+  const isUntried = record.after.length > 0;
+  const isGood = wanted.revision === good?.revision || (hasSameCode && (hasSucceeded || isUntried));
   const history = isGood ? record.history : noteOutcome(record, "failed");
   const isDataAtRisk = record.protectedBackups !== undefined && mayHaveMigrated({ ...record, failure });
   return { failure, history, mayHaveMigrated: isDataAtRisk || undefined };
