@@ -2,13 +2,15 @@
 
 import { runDuties } from "@keelson/fleet/internal";
 import type { Parts, Term } from "@keelson/service-records";
-import { readSavedService, reconcileLoop } from "@keelson/service-records";
+import { readRevision, readSavedService, reconcileLoop } from "@keelson/service-records";
 import type { ProjectRestore } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import type { UnitOption } from "@keelson/unit";
 import { listOpenRestores } from "../backups/core/holds.ts";
 import { draftRelease } from "../backups/core/saved.ts";
 import { completeDraft } from "../backups/saved-releases.ts";
 import { readSituation, type SituationContext } from "../backups/situation.ts";
+import { listMembers } from "../core/history.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { planRelease, type ReleaseFiles } from "./core/release.ts";
 import { markStuck, stepRestore } from "./core/step.ts";
@@ -30,7 +32,10 @@ export async function readReleaseFiles(
   const isReturning = (name: string) => services.includes(name) && !kept.some((one) => one.name === name);
   for (const [name, { file }] of Object.entries(record?.services ?? {}))
     if (isReturning(name)) saved.push(await readSavedService(registry.store, view, file));
-  return { saved, current: await readCurrentFiles(registry.store, view, services) };
+  const present = new Map<string, readonly UnitOption[]>();
+  for (const { name, wanted } of listMembers(view, project))
+    present.set(name, (await readRevision(registry.store, view, name, wanted.revision)).options);
+  return { saved, present, current: await readCurrentFiles(registry.store, view, services) };
 }
 
 async function deployRelease(context: SituationContext, term: Term, restore: ProjectRestore): Promise<boolean> {

@@ -100,6 +100,19 @@ it("restores more services than fit into one transaction", async () => {
   expect([phase, changes?.length]).toEqual(["deployed", 19]);
 });
 
+it("keeps today's placement, although the restored release names the former machine of the database", async () => {
+  const pinned = describeShop(1, undefined, { text: "[X-Fleet]\nMachineID=m1" });
+  const { shop, sim, operator, now, versions } = await start(pinned);
+  const atMs = now();
+  await shop.deploy(describeShop(2));
+  await operator.call("moveVolume", { volume: "shop_db", machineId: "m2" });
+  await shop.settle();
+
+  expect(await shop.restore({ atMs })).toMatch(/^restored release 1 and its data\./);
+  expect([await versions(), await operator.listRunning("db")]).toEqual(["v1 on 1", ["v1"]]);
+  expect(sim.volume("shop_db").machineId).toBe("m2");
+});
+
 it("brings back a destroyed project with its secrets, and forgets them with its backups", async () => {
   const { shop, sim, operator, versions } = await start();
   const destroy = async () => {

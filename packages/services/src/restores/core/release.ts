@@ -5,6 +5,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { isReadable } from "@keelson/service-records/core";
 import type { ProjectRestore, SavedService } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import type { UnitOption } from "@keelson/unit";
 import { listReturning } from "../../backups/core/holds.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
@@ -20,6 +21,7 @@ import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
 import { describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
+import { keepPlacement } from "./placement.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
 const BATCH_MAX = 15;
@@ -30,6 +32,8 @@ export interface ReleaseFiles {
   readonly saved: readonly SavedService[];
   /** See `DataOptions.current`. */
   readonly current: ReadonlyMap<string, Revision>;
+  /** The wanted unit files of all services that still exist. */
+  readonly present: ReadonlyMap<string, readonly UnitOption[]>;
 }
 
 /** Returns the services that one needs, directly or through others. A migration in between does not run, and so cannot make it wait. */
@@ -81,6 +85,7 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   // A service comes after all that it needs.
   const together = files.saved
     .map((service) => ({ ...propose(view, restore, service, files.saved), cause }))
+    .map((proposal) => keepPlacement(proposal, files.present.get(proposal.name)))
     .sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
   const limit = isDryRun ? Infinity : BATCH_MAX;
   const proposals = together.filter(({ name }) => remaining.includes(name)).slice(0, limit);
