@@ -64,6 +64,18 @@ it.each([{ replicas: 3 }, { text: "[X-Fleet]\nPin=false" }])(
   },
 );
 
+it("pins a replica where its data is when a deploy removes Pin=false", async () => {
+  const unpinned = { ...NAMED, text: "[X-Fleet]\nPin=false" };
+  const { sim, deploy } = await start({ name: "other", version: 1, replicas: 1 });
+  await deploy([unpinned]);
+  const locate = () => sim.view.fleet.unit("db@1.service")?.target;
+  const home = locate();
+  // The scheduler would now prefer the first machine, which has become empty.
+  await deploy([{ name: "other", version: 1, replicas: 0 }]);
+  await deploy([NAMED]);
+  expect([locate(), sim.view.fleet.pin("db@1.service")?.machineId]).toEqual([home, home]);
+});
+
 it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {
   const { sim, deploy, record } = await start(NAMED);
   const starts: string[] = [];

@@ -42,6 +42,8 @@ export interface Replica {
   /** Whether the controller is to take it off its machine, for a drain or to restore the spread. */
   readonly mustMove: boolean;
   readonly hasVolumes: boolean;
+  /** Whether it already uses a volume that only the wanted revision pins, as when a deploy removes `Pin=false`. */
+  readonly hasUnpinnedData?: boolean;
   /** Whether it has failed or is not ready, and may have started with its present unit file on a volume to which it writes. */
   readonly mayHaveWritten: boolean;
   /** What its machine lacks for the reservation of the wanted revision. */

@@ -3,7 +3,7 @@ import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } 
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
-import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
+import { parseReplicaUnit, replicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { isEnding, listEndingDependents } from "../../../core/stop-order.ts";
 import { instancesOf } from "../../../core/units.ts";
@@ -182,11 +182,22 @@ function replicaOf(view: ServiceView, unit: UnitRecord, index: number, wanted: S
       isMovableReplica(requirements) &&
       Object.values(fleet.cordonsOf(target)).includes("drain"),
     hasVolumes: requirements.volumes !== undefined,
+    hasUnpinnedData: hasUnpinnedData(view, unit, wanted),
     mayHaveWritten:
       (condition !== "ready" || failure !== undefined) && problem === undefined && mayHaveWritten(fleet, unit, state),
     lack: lackOf(fleet, unit, wanted),
     changedAt: lastChangeOf(unit),
   };
+}
+
+function hasUnpinnedData({ fleet }: ServiceView, unit: UnitRecord, { writes = [] }: Spec): boolean {
+  const { service, volumes } = unit.requirements;
+  if (service === undefined || volumes !== undefined || writes.length === 0) return false;
+  const isWanted = (path: string) => writes.includes(path);
+  // The service has to join another one that keeps such a volume on its machine.
+  const foreign = [...fleet.pins()].filter(([other]) => parseReplicaUnit(other)?.service !== service);
+  if (foreign.some(([, pin]) => pin.machineId !== unit.target && pin.volumes.some(isWanted))) return false;
+  return listVolumes(unit.options, replicaUnit(service, 1)).some(({ path }) => isWanted(path));
 }
 
 function readEndStatus({ end, exitCode }: StateRecord): number | undefined {

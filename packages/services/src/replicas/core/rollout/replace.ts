@@ -165,6 +165,7 @@ function planReplacement({ name, wanted }: ServiceRecord, { index, boundTo, repl
   const isRescheduled =
     replica !== undefined &&
     boundTo === undefined &&
+    replica.hasUnpinnedData !== true &&
     (replica.mustMove || replica.lack !== undefined || (hasVolumes && !replica.hasVolumes));
   return { do: "put", unit, revision, boundTo, isRescheduled };
 }
