@@ -113,6 +113,13 @@ it("keeps today's placement, although the restored release names the former mach
   expect(sim.volume("shop_db").machineId).toBe("m2");
 });
 
+it("says that a destroyed service returns without replicas if it had none then", async () => {
+  const { shop, operator, plan } = await start([...describeShop(1), { name: "mailer", version: 1, replicas: 0 }]);
+  await operator.call("destroyService", {}, "shop-mailer");
+  await shop.settle();
+  expect(await plan({})).toContain("shop-mailer returns without replicas");
+});
+
 it("brings back a destroyed project with its secrets, and forgets them with its backups", async () => {
   const { shop, sim, operator, versions } = await start();
   const destroy = async () => {

@@ -21,3 +21,11 @@ export function describeReopened(view: ServiceView, project: string, restored: r
     return ways.length === 0 ? [] : `${name} was destroyed, and would answer again at ${ways.join(", ")}`;
   });
 }
+
+/** A destroyed service has no present number of replicas, so it gets the one of the restore point. Warns if that is 0. */
+export function describeIdle(view: ServiceView, project: string, restored: readonly ServiceRecord[]): string[] {
+  const members = listMembers(view, project).map(({ name }) => name);
+  const returning = restored.filter(({ name }) => !members.includes(name));
+  const idle = returning.filter(({ wanted }) => !wanted.runtime.isGlobal && wanted.settings.replicas === 0);
+  return idle.map(({ name }) => `${name} returns without replicas. To start it, run fleetctl scale ${name}=1`);
+}

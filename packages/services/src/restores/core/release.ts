@@ -19,7 +19,7 @@ import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
-import { describeReopened } from "./destroyed.ts";
+import { describeIdle, describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
 
@@ -139,7 +139,8 @@ export function checkRelease(
     throw new ServiceError(`${reopened.join(". ")}. Add --force to accept that, or restore single volumes`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
   const lostHosts = places.length === 0 ? [] : [loss];
-  return [...records.flatMap(describeAmendments), ...lostHosts, ...lostPorts, ...reopened, ...endedLogs];
+  const ofReturning = [...reopened, ...describeIdle(view, restore.project, records)];
+  return [...records.flatMap(describeAmendments), ...lostHosts, ...lostPorts, ...ofReturning, ...endedLogs];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */
