@@ -37,6 +37,24 @@ it.each(["shop_db", "shop_log"])("replays the log of a destroyed database after 
   expect([sim.volume("shop_db").isRemoved, sim.volume("shop_log").isRemoved]).toEqual([undefined, undefined]);
 });
 
+it.for([
+  ["an unnamed volume", () => ({}), "shop-cache:/data"],
+  ["the volume of ./data", (name: string) => ({ "/data": `shop-${name}.data` }), "shop-cache.data"],
+] as const)("refuses a rename after a destroy that would leave %s behind", async ([, mount, volume]) => {
+  const { shop, operator, pass } = await start({});
+  const define = (name: string) => ({ name, version: 1, image: "cache:1", replicas: 1, declared: ["/data"] });
+  const deploy = (name: string, forgetData: string[] = []) =>
+    shop.deploy([{ ...define(name), mounts: mount(name) }], { forgetData });
+  await deploy("cache");
+  await pass(1);
+  await operator.call("destroyService", {}, "shop-cache");
+  await shop.settle();
+
+  await expect(deploy("store")).rejects.toThrow(`add --forget-data ${volume}`);
+  await deploy("store", [volume]);
+  expect(await operator.listRunning("store")).toEqual(["v1"]);
+});
+
 describe("a volume whose backups were turned on later", () => {
   async function turnOnLater() {
     const shop = await SimShop.start();

@@ -9,6 +9,7 @@ import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
+import { listVolumesOfFormerNames } from "./renamed.ts";
 import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
 import { findRivals, stripVersion } from "./writers.ts";
 
@@ -55,7 +56,7 @@ export function guardData(
       (loss) => before === undefined || explainLoss(loss, readLayout(before, loss.unit), before) === undefined,
     );
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
-    const inherited = findUnconfirmed(findInheritedLosses(view, proposal));
+    const inherited = findUnconfirmed(findInheritedLosses(view, proposal, options));
     problems.push(...inherited.map((loss) => refusal(proposal, "", describe(view, loss)).message));
     return unpinLosses(view, proposal, losses);
   });
@@ -171,20 +172,24 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
 }
 
 /** A new service on a volume whose writers have all been destroyed is their heir, as in a rename without `--prune`. */
-function findInheritedLosses(view: ServiceView, proposal: Proposal): Loss[] {
+function findInheritedLosses(view: ServiceView, proposal: Proposal, { together = [] }: DataOptions): Loss[] {
   if (view.get("service", proposal.name) !== undefined || listStoredVolumes(view, proposal.name).length > 0) return [];
   const isDestroyed = (unit: string) => {
     const service = parseReplicaUnit(unit)?.service;
     const record = service === undefined ? undefined : view.get("service", service);
     return record === undefined || record.phase === "destroying";
   };
-  return [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
+  const deployed = together.map(({ name }) => name);
+  const unused = listVolumesOfFormerNames(view, proposal, deployed).filter(({ path }) => !writes(proposal, path));
+  const renamed = unused.map((volume) => ({ ...volume, reason: "would be left behind if this is a rename" }));
+  const inherited = [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
     if (isRemoved || !writes(proposal, path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];
     const [reason] = writers.flatMap(
       ({ unit, layout }) => explainHeirLoss(view, { unit, path, machineId }, layout, proposal) ?? [],
     );
     return reason === undefined ? [] : { unit: replicaUnit(proposal.name, 1), path, machineId, reason };
   });
+  return [...renamed, ...inherited];
 }
 
 /**

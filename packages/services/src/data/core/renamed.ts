@@ -1,0 +1,55 @@
+// Some volumes are named after their service: the unnamed ones, and `Volume=./data` in a `.container` file. They cannot
+// follow a rename, so a service that is destroyed and deployed under another name would start empty.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import { isNameOfProject, parseReplicaUnit, replicaUnit } from "@keelson/service-records/schemas";
+import { unnamedVolumeTarget } from "@keelson/unit";
+import type { Proposal } from "../../core/proposal.ts";
+import { listUnnamedTargets, listVolumes, NAMED, type StoredVolume } from "./volumes.ts";
+
+const isNamedAfter = (service: string, path: string): boolean => path.startsWith(`${NAMED}${service}.`);
+
+function isPresent(view: ServiceView, service: string): boolean {
+  const record = view.get("service", service);
+  return record !== undefined && record.phase !== "destroying";
+}
+
+/** Returns the mount points at which a service gets such a volume. */
+function listOwnTargets(proposal: Proposal): string[] {
+  const volumes = listVolumes(proposal.options, replicaUnit(proposal.name, 1));
+  const own = volumes.filter(({ path }) => isNamedAfter(proposal.name, path));
+  return [...own.flatMap(({ target }) => target ?? []), ...listUnnamedTargets(proposal)];
+}
+
+/**
+ * Returns such volumes of the destroyed services of a project that had the same mount point as a new one.
+ * `deployed` names all services of its command.
+ */
+export function listVolumesOfFormerNames(
+  view: ServiceView,
+  proposal: Proposal,
+  deployed: readonly string[],
+): StoredVolume[] {
+  const { project, isJob } = proposal.runtime;
+  if (isJob) return [];
+  const targets = listOwnTargets(proposal);
+  const isFormerMember = (name: string) =>
+    isNameOfProject(project, name) && !isPresent(view, name) && !deployed.includes(name);
+  const found: StoredVolume[] = [];
+  for (const [unit, { created, machineId }] of targets.length === 0 ? [] : view.fleet.pins()) {
+    const service = parseReplicaUnit(unit)?.service;
+    if (service === undefined || !isFormerMember(service)) continue;
+    for (const path of created) {
+      const volume = { unit, path, machineId };
+      const target = isNamedAfter(service, path) ? recallTarget(view, volume) : unnamedVolumeTarget(path);
+      if (target !== undefined && targets.includes(target)) found.push(volume);
+    }
+  }
+  return found;
+}
+
+function recallTarget(view: ServiceView, { unit, path }: StoredVolume): string | undefined {
+  const writers = [...view.all("volume").values()].flatMap((one) => one.writers ?? []);
+  const mounts = writers.filter((one) => one.unit === unit).flatMap(({ layout }) => layout.volumes);
+  return mounts.find((one) => one.path === path)?.target;
+}
