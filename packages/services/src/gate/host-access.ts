@@ -9,6 +9,7 @@ import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { isSamePlace } from "../traffic/core/host-settings.ts";
 import { keepPathsBelowOpen } from "./closed-paths.ts";
 import { hasFallenToOther, keepLastRunRestricted, keepOthersRestricted, narrowCopies } from "./inherited-lists.ts";
+import { checkLeftOut } from "./left-out.ts";
 import type { Difference, NextState } from "./next-state.ts";
 import { keepAdmitted, renewWays } from "./old-code.ts";
 import {
@@ -33,6 +34,7 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   const isDeploy = next.author === "deploy";
   if (isDeploy) keepOthersRestricted(next, before);
   closeAllOpenings(next, before, hosts, (opening) => !isDeploy || hasFallenToOther(next, opening));
+  if (isDeploy) checkLeftOut(next, before.wanted);
   keepPathsBelowOpen(next, before.inForce);
   renewWays(next);
   keepAdmitted(next, before.inForce);

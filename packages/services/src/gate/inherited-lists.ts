@@ -6,12 +6,10 @@ import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../t
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { addYielded, amendBoth } from "./amendments.ts";
 import { guardPlace } from "./exposure.ts";
+import { isLeftOut } from "./left-out.ts";
 import type { NextState } from "./next-state.ts";
 import { findOwner, type Ingress, listFinalRules, type Opening } from "./openings.ts";
 import { closeOpenings, restrict } from "./restrictions.ts";
-
-const isLeftOut = ({ consent }: NextState, service: string): boolean =>
-  consent.together?.some(({ name }) => name === service) !== true;
 
 /** Reports whether a deploy gives up a restricted path, which then leads to a service that it does not include. */
 export const hasFallenToOther = (next: NextState, { service, place }: Opening): boolean =>
@@ -70,7 +68,7 @@ function keepInheritedLists(next: NextState, record: ServiceRecord, before: Ingr
     const openings: Opening[] = [];
     for (const place of spec.settings.hosts) {
       const access = resolveAccess(rules, place);
-      // A list that replaces the inherited one applies all the same.
+      // A list that replaces the inherited one applies to an orphan. `checkLeftOut` refuses that for other services.
       const limit = intersectAccess(resolveLimit(before, place), access);
       if (exceeds(access, limit)) openings.push({ service: name, place, limit });
     }

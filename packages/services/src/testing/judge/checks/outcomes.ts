@@ -102,16 +102,26 @@ export class OutcomeCheck implements Check {
       listOpenPorts(before, name).some((port) =>
         file.some((one) => one.name !== name && one.keys.listen?.includes(port)),
       );
-    if (file.some(movesPort)) return false;
+    if (file.some(movesPort) || this.#mayChangeInherited(file, before)) return false;
     return file.every(
       (service) => this.#keepsLayout(service) && (service.keys.after ?? []).every((one) => names.includes(one)),
     );
+  }
+
+  /** A list in a file can be inherited by the path of a service that the deploy leaves out. */
+  #mayChangeInherited(file: readonly Service[], { services }: Observation): boolean {
+    const guarded = file.flatMap(({ keys }) => ((keys.users ?? keys.from) === undefined ? [] : (keys.host ?? [])));
+    const leftOut = [...services].filter(([name]) => !file.some((one) => one.name === name));
+    const urls = leftOut.flatMap(([, status]) => listEndpoints(status));
+    return guarded.some((place) => urls.some((url) => url.startsWith(`http://${place}/`)));
   }
 
   #keepsLayout(service: Service): boolean {
     const volume = service.keys.volume?.[0];
     return this.#model.deployed.every((other) => {
       if (other.name === service.name) return describeLayout(other) === describeLayout(service);
+      // An unnamed volume at the same path may have been this service's under another name.
+      if (service.keys.declares !== undefined && other.keys.declares !== undefined) return false;
       return volume === undefined || other.keys.volume?.[0] !== volume;
     });
   }
