@@ -22,7 +22,7 @@ import {
   type Selection,
 } from "./moments.ts";
 import { formatTime } from "./sources.ts";
-import { findPeriod, listPeriods } from "./timeline.ts";
+import { findPeriod, findRecordedPeriod, listPeriods } from "./timeline.ts";
 import { listUsers, readVolumes } from "./usage.ts";
 
 export interface RestorePoint {
@@ -130,7 +130,8 @@ function startAtBackup(view: ServiceView, volume: VolumeRecord, anchor: Backup, 
  */
 function startInLog(view: ServiceView, log: VolumeRecord, anchor: Backup, query: PointQuery): Start | undefined {
   const endMs = Math.min(query.atMs, anchor.atMs);
-  const period = findPeriod(view, query.project, log, endMs);
+  const find = query.atMs === Infinity ? findPeriod : findRecordedPeriod;
+  const period = find(view, query.project, log, endMs);
   const release = period && view.get("saved", period.release);
   if (period === undefined || release === undefined) return undefined;
   const set = readShippedSet(view, log, anchor);

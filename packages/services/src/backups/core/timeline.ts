@@ -46,8 +46,28 @@ export function listPeriods(view: ServiceView, project: string, log: VolumeRecor
   return [...earlier.map(clip), ...recorded];
 }
 
-/** Returns the period of some time, or else the last one before it. */
+/**
+ * Returns the period whose release belongs to the data of some time. Between a restore and the start of its services,
+ * that is the restored release, which has no recorded period yet.
+ */
 export function findPeriod(view: ServiceView, project: string, log: VolumeRecord, atMs: number): Period | undefined {
+  const period = findRecordedPeriod(view, project, log, atMs);
+  const { replaced } = log;
+  const { release, operations = [], end } = view.get("restore", project) ?? {};
+  if (period === undefined || release === undefined || replaced === undefined) return period;
+  const isRestoredSince = operations.includes(replaced.operation) && period.fromMs <= replaced.atMs;
+  if (!isRestoredSince || atMs <= replaced.atMs || (contains(period, atMs) && end !== undefined)) return period;
+  const hasLog = Object.hasOwn(view.get("saved", release)?.volumes ?? {}, log.id);
+  return hasLog ? { release, fromMs: replaced.atMs, untilMs: replaced.atMs } : period;
+}
+
+/** Returns the period of some time, or else the last one before it. */
+export function findRecordedPeriod(
+  view: ServiceView,
+  project: string,
+  log: VolumeRecord,
+  atMs: number,
+): Period | undefined {
   const periods = listPeriods(view, project, log);
   const period = periods.find((one) => contains(one, atMs)) ?? periods.findLast(({ fromMs }) => fromMs <= atMs);
   // While a server of version 0.6.0 leads, the timeline stands still.
