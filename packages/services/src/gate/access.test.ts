@@ -141,7 +141,7 @@ it("does not close another service's path below one that admits nobody", () => {
   expect(listNetworks("a/app/api")).toEqual(["0.0.0.0/0", "::/0"]);
   expect(listUsers(cluster, "a/app/api")).toBe("bob");
 
-  cluster.run(define("web", "a:ann,10.0.0.0/8", 2));
+  cluster.run(define("web", "a:bob,10.0.0.0/8", 2));
   expect(listNetworks("a/app/api")).toEqual(["10.0.0.0/8"]);
 });
 

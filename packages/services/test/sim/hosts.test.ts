@@ -418,10 +418,11 @@ it("keeps the password of a path whose host goes with the successor that a rollb
 it("lets a list that has returned with a rollback follow a later restriction above it", async () => {
   const { user, deploy, finish, visit } = await start();
   const admin = (version: number) => define("admin", version, { hosts: [ADMIN] });
-  await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }), admin(1));
+  const bob = { ...ANN, user: "bob" };
+  await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN, bob] }), admin(1));
   await deploy(define("web", 2, { hosts: [SHOP] }), admin(2));
   await finish(user.call("rollback", {}, "shop-admin"));
-  const services = [defineService(define("web", 3, { hosts: [SHOP], logins: [{ ...ANN, user: "bob" }] }))];
+  const services = [defineService(define("web", 3, { hosts: [SHOP], logins: [bob] }))];
   await finish(user.call("deploy", { services }));
   expect(visit("shop.test", "/admin")).toBe("shop-admin for bob");
 });
