@@ -64,9 +64,14 @@ function dropWithoutPeers(stay: Staying, { relations }: Board, evictions: Evicti
   );
 }
 
+/** A replica gets new files in place, so it is only as old as its last change. */
+const findSeniority = ({ order, changedAt = order, requirements }: Job): number =>
+  requirements.service === undefined ? order : changedAt;
+
 /** Evicts the younger of two units that exclude each other, and units that their machine no longer fits. */
 function* dropEnemies(stay: Staying, board: Board, evictions: Evictions): Steps<void> {
-  for (const { job, slot } of stay.values()) {
+  const oldestFirst = [...stay.values()].sort((a, b) => findSeniority(a.job) - findSeniority(b.job));
+  for (const { job, slot } of oldestFirst) {
     yield job.name;
     const enemy = board.conflictOn(job.name, slot);
     const reason =

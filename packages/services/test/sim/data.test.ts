@@ -76,6 +76,16 @@ it("pins a replica where its data is when a deploy removes Pin=false", async () 
   expect([locate(), sim.view.fleet.pin("db@1.service")?.machineId]).toEqual([home, home]);
 });
 
+it("moves the service that gains a conflict, and leaves the database on its machine", async () => {
+  const worker = { name: "worker", version: 1, replicas: 4 };
+  const { sim, deploy, record } = await start(worker);
+  await deploy([NAMED]);
+  const home = sim.view.fleet.unit("db@1.service")?.target;
+  await deploy([{ ...worker, text: "[X-Fleet]\nConflicts=db@*.service" }]);
+  await sim.fleet.until("the workers are deployed", () => record("worker")?.phase === "deployed");
+  expect(sim.view.fleet.unit("db@1.service")?.target).toBe(home);
+});
+
 it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {
   const { sim, deploy, record } = await start(NAMED);
   const starts: string[] = [];
