@@ -24,7 +24,7 @@ export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
 export { pinnedVolumes } from "./core/pins.ts";
 export { explain } from "./core/reconcile.ts";
-export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
+export { type Absent, type Misplaced, misplacedReplicas } from "./core/spread.ts";
 export { FEATURES, type Feature, hasFeature } from "./core/versions.ts";
 export { LastStateFiles } from "./last-state/files.ts";
 export { openSavedStore } from "./last-state/saved-store.ts";

@@ -1,5 +1,5 @@
-import type { UnitName } from "@keelson/types";
-import type { Requirements } from "@keelson/unit";
+import type { MachineId, UnitName } from "@keelson/types";
+import { globMatches, type Requirements } from "@keelson/unit";
 import { Board } from "./board.ts";
 import { reservedBy } from "./capacity.ts";
 import { isMovableReplica } from "./drain.ts";
@@ -50,8 +50,24 @@ export interface Misplaced {
   readonly hasRoomForSurge: boolean;
 }
 
-/** Returns, by service, the replica whose move restores the spread most. */
-export function misplacedReplicas(cluster: ClusterView): Map<string, Misplaced> {
+/** A replica that does not run now, and can only return to the machine with its volumes. */
+export interface Absent {
+  readonly name: UnitName;
+  readonly machineId: MachineId;
+  readonly reserve: Requirements["reserve"];
+}
+
+/** Reports whether a unit would keep an absent replica off a machine. */
+function takesPlace(job: Job, slot: Slot, absent: readonly Absent[]): boolean {
+  const own = absent.filter(({ machineId }) => machineId === slot.machine.id);
+  if (own.length === 0) return false;
+  if (own.some(({ name }) => job.requirements.conflicts.some((glob) => globMatches(glob, name)))) return true;
+  const returning = own.map(({ reserve }) => ({ requirements: { ...job.requirements, reserve } }));
+  return slot.lacks(reservedBy([job, ...returning])) !== undefined;
+}
+
+/** Returns, by service, the replica whose move restores the spread most. No move takes the place of an `absent` one. */
+export function misplacedReplicas(cluster: ClusterView, absent: readonly Absent[] = []): Map<string, Misplaced> {
   const view = {
     ...cluster,
     jobs: cluster.jobs.filter(({ name, requirements }) => name !== `${requirements.service}@0.service`),
@@ -64,13 +80,13 @@ export function misplacedReplicas(cluster: ClusterView): Map<string, Misplaced> 
   const found = new Map<string, Misplaced>();
   for (const [service, jobs] of Map.groupBy(movable, ({ requirements }) => requirements.service ?? "")) {
     // While replicas fail on some machines, those that work stay where they are.
-    const misplaced = jobs.length > 1 && !cluster.avoided?.has(service) ? misplacedOf(board, jobs) : undefined;
+    const misplaced = jobs.length > 1 && !cluster.avoided?.has(service) ? misplacedOf(board, jobs, absent) : undefined;
     if (misplaced !== undefined) found.set(service, misplaced);
   }
   return found;
 }
 
-function misplacedOf(board: Board, jobs: readonly Job[]): Misplaced | undefined {
+function misplacedOf(board: Board, jobs: readonly Job[], absent: readonly Absent[]): Misplaced | undefined {
   const before = spreadScore(board, jobs[0]?.requirements);
   const placed = jobs.toReversed().flatMap((job) => {
     const slot = board.slotOf(job.name);
@@ -89,7 +105,8 @@ function misplacedOf(board: Board, jobs: readonly Job[]): Misplaced | undefined 
         !other.machine.isUnderPressure && score(other) < score(slot) && board.refusal(job, other) === undefined,
     );
     board.place(job.name, slot);
-    if (better.length === 0) continue;
+    // The scheduler may choose any of them.
+    if (better.length === 0 || better.some((other) => takesPlace(job, other, absent))) continue;
     return {
       unit: job.name,
       hasRoomForSurge:

@@ -47,7 +47,7 @@ export class Rollouts {
     this.#view = view;
     this.#term = term;
     this.#absences = new Absences(view, context.clock, () => context.membership?.()?.present ?? []);
-    this.#rebalancer = new Rebalancer(context);
+    this.#rebalancer = new Rebalancer(context, view);
   }
 
   run(): Promise<void> {

@@ -86,6 +86,19 @@ it("moves the service that gains a conflict, and leaves the database on its mach
   expect(sim.view.fleet.unit("db@1.service")?.target).toBe(home);
 });
 
+it.each([
+  ["its memory", "Reserve=memory=3G", "Reserve=memory=1200M"],
+  ["a conflict", "", "Conflicts=db@*.service"],
+])("moves no replica to the machine of a database without replicas that %s would keep out", async (_, own, other) => {
+  const db = { ...NAMED, text: `[X-Fleet]\n${own}` };
+  const { sim, deploy, record } = await start(db);
+  await deploy([{ version: 1, replicas: sim.fleet.machines.length, text: `[X-Fleet]\n${other}` }]);
+  await deploy([{ ...db, replicas: 0 }]);
+  await sim.fleet.run(400_000);
+  await deploy([db]);
+  expect([record()?.phase, sim.view.fleet.unit("db@1.service")?.target]).toEqual(["deployed", "m1"]);
+});
+
 it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {
   const { sim, deploy, record } = await start(NAMED);
   const starts: string[] = [];
