@@ -9,6 +9,7 @@ import { checkGivenUpVolumes, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
+import { checkMachine } from "../data/core/machine.ts";
 import { findRivals } from "../data/core/writers.ts";
 import type { NextState } from "./next-state.ts";
 
@@ -24,6 +25,7 @@ export function keepDataSafe(next: NextState): void {
     const isRollback = rolledBack.includes(proposal);
     if (isRollback || next.author === "deploy" || isStarting(next, proposal.name))
       checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
+    if ((isRollback || next.author === "deploy") && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
   }
   const guarded = guardData(view, proposals, consent);
   // A user who gives up the newer volume has already confirmed the return to the older one.

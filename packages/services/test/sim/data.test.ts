@@ -99,6 +99,11 @@ it.each([
   expect([record()?.phase, sim.view.fleet.unit("db@1.service")?.target]).toEqual(["deployed", "m1"]);
 });
 
+it("refuses a MachineID= that is not the machine of the volume", async () => {
+  const { deploy } = await start({ ...NAMED, text: "[X-Fleet]\nMachineID=m1" });
+  await expect(deploy([{ ...NAMED, text: "[X-Fleet]\nMachineID=m2" }])).rejects.toThrow("which has its volume rows");
+});
+
 it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {
   const { sim, deploy, record } = await start(NAMED);
   const starts: string[] = [];
