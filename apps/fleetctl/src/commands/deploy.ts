@@ -10,12 +10,11 @@ import {
   readProject,
   selectServices,
 } from "@keelson/deploy";
-import { hashOfUnit } from "@keelson/fleet/client";
 import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, type Definition, serviceName } from "@keelson/services/definition";
 import { CoreError } from "@keelson/types";
-import { hashOptions } from "@keelson/unit";
 import { formatAccess } from "../access-text.ts";
+import { checkDevices, mountDevices } from "../deploy/devices.ts";
 import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
@@ -26,7 +25,6 @@ import { uploadFiles } from "../deploy/uploads.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { Takeover } from "../takeover/from-docker.ts";
 import { returnToDocker } from "../takeover/to-docker.ts";
-import { waitForGlobal } from "../wait-global.ts";
 import { createPusher, removeSuperseded } from "./images.ts";
 import { destroyAll, reportDestroyed } from "./services.ts";
 
@@ -195,6 +193,7 @@ async function sendRequest(
   if (isDryRun || needed.length > 0 || pruned.length > 0 || renewal !== undefined) {
     const planned = await services.deploy({ ...request, isDryRun: true });
     checkPruning(context, pruned, planned, flags);
+    await checkDevices(context, needed, request.forgetData);
     if (isDryRun) {
       if (renewal !== undefined) showRenewal(context, renewal);
       await follow(context, planned, { isBlocking: false });
@@ -228,23 +227,6 @@ async function reportPruned(
   const phase = (await services.service(name))?.phase ?? "destroying";
   if (phase === "destroying") reportDestroyed(io, orphan);
   else io.err(`WARNING: ${name} was not destroyed, because another command has changed the project meanwhile`);
-}
-
-/** Starts the global units that mount the devices of `.volume` files. @throws CommandError */
-export async function mountDevices(
-  context: Context,
-  needed: Awaited<ReturnType<typeof readDefinitions>>["needed"],
-): Promise<void> {
-  const { client } = context;
-  for (const { name, options } of needed) {
-    const unit = await client.unit(name);
-    if (unit !== undefined && hashOfUnit(unit) !== hashOptions(options))
-      throw new CommandError(
-        `${name} differs from its .volume file, and replacing it would stop all its users: name a new volume, or destroy that unit first`,
-      );
-    await client.createUnit(name, options, "launched");
-    await waitForGlobal(context, name, "launched", { isBlocking: true, attempts: 0 });
-  }
 }
 
 /** Refuses a `--prune` that an older fleetd cannot check, or leaves to a client that does not wait. @throws CommandError */

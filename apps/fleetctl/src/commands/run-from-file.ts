@@ -3,13 +3,14 @@ import { nameOf, type ProjectOptions } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, selectServices } from "@keelson/deploy";
 import { proposeOneOff, serviceName } from "@keelson/services/definition";
 import { assert, formatErrorChain } from "@keelson/types";
+import { checkDevices, mountDevices } from "../deploy/devices.ts";
 import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { follow } from "../deploy/follow.ts";
 import { readOrigin } from "../deploy/origin.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
 import type { Context } from "../io.ts";
-import { createHost, mountDevices, openProject } from "./deploy.ts";
+import { createHost, openProject } from "./deploy.ts";
 import { createPusher } from "./images.ts";
 import { drawTicket, followCommand, type RunFlags } from "./one-off.ts";
 
@@ -52,6 +53,7 @@ export async function runFromFile(
   };
   const request = { services: [...checked.filter((one) => one !== source), job] };
   if (needed.length > 0) await services.deploy({ ...request, isDryRun: true });
+  await checkDevices(aside, needed);
   await mountDevices(aside, needed);
   await using _ = await uploadFiles(aside, uploads, request.services, existing);
   const started = await services.deploy(request);
