@@ -14,7 +14,7 @@ export async function readCurrentFiles(
   for (const name of names) {
     const { wanted, phase, history } = view.get("service", name) ?? {};
     if (wanted === undefined || phase === "destroying") continue;
-    if (wanted.hasVolumes || listStoredVolumes(view, name).length > 0)
+    if (wanted.hasVolumes || wanted.runtime.fenceMs !== undefined || listStoredVolumes(view, name).length > 0)
       files.set(name, {
         options: (await readRevision(store, view, name, wanted.revision)).options,
         imageConfig: history?.find(({ revision }) => revision === wanted.revision)?.imageConfig,

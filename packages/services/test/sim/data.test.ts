@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
+import { describeProtection } from "../../src/backups/core/deploys.ts";
 import { describeData, describeDataRisks } from "../../src/data/core/notes.ts";
 import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
@@ -102,6 +103,31 @@ it.each([
 it("refuses a MachineID= that is not the machine of the volume", async () => {
   const { deploy } = await start({ ...NAMED, text: "[X-Fleet]\nMachineID=m1" });
   await expect(deploy([{ ...NAMED, text: "[X-Fleet]\nMachineID=m2" }])).rejects.toThrow("which has its volume rows");
+});
+
+const onHost = (path: string): SimService => ({
+  name: "db",
+  version: 1,
+  replicas: 1,
+  text: `ExecStartPre=/rt-prepare image: --volume=v,kind=host,source=${path} --mount=volume=v,target=/data`,
+});
+
+it("asks before AtMostOnce= takes a directory with data for shared storage, and then still guards it", async () => {
+  const { deploy } = await start(onHost("/srv/db"));
+  const fenced = (path: string) => ({ ...onHost(path), fenceMs: 15_000 });
+  await expect(deploy([fenced("/srv/db")])).rejects.toThrow("unless all machines share that directory");
+  await deploy([fenced("/srv/db")], { forgetData: ["/srv/db"] });
+  await deploy([fenced("/srv/new")], { forgetData: ["/srv/db"] });
+  await expect(deploy([fenced("/srv/other")])).rejects.toThrow("add --forget-data /srv/new");
+});
+
+it("guards a volume on a device, and does not promise backups of it", async () => {
+  const { sim, fleet, deploy } = await start({ version: 1, replicas: 1 });
+  const unmount = "ExecStop=/usr/bin/umount /var/lib/rkt/volumes/rows";
+  await fleet.submit("rows-volume.service", `[Service]\nExecStart=run\n${unmount}\n[X-Fleet]\nGlobal=true`);
+  await deploy([NAMED]);
+  expect(describeProtection(sim.view, proposalOf(NAMED))).toEqual([expect.stringContaining("rows is not backed up")]);
+  await expect(deploy([{ ...NAMED, mounts: { "/data": "new" } }])).rejects.toThrow("add --forget-data rows");
 });
 
 it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {

@@ -7,6 +7,7 @@ import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-re
 import { findDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
+import { listSharedPaths } from "../../data/core/shared-storage.ts";
 import { isWithin, listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { isHolding, listHeld } from "./holds.ts";
@@ -179,14 +180,18 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
   if ((paths.length === 0 && !hasUnnamed) || requirementsOf(proposal).isPinned === false) return [];
   if (runtime.isGlobal) return paths.some(isManaged) ? ["the volumes of a global service are not backed up"] : [];
   const state = listStatePaths(options, unit);
-  const skipped = paths.filter(
+  const shared = listSharedPaths(view, proposal);
+  const local = paths.filter((path) => !shared.includes(path));
+  const ofShared = shared.map((path) => `${path} is not backed up, because it counts as shared storage`);
+  if (local.length === 0 && !hasUnnamed) return settings.backup === false ? [] : ofShared;
+  const skipped = local.filter(
     (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.includes(path)),
   );
   const notes = skipped.map(
     (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,
   );
-  if (skipped.length < paths.length || hasUnnamed) notes.push(describeDestination(view, proposal, hasMtls));
-  return [...(settings.backup === false ? [] : notes), ...describeDowntime(view, proposal)];
+  if (skipped.length < local.length || hasUnnamed) notes.push(describeDestination(view, proposal, hasMtls));
+  return [...(settings.backup === false ? [] : [...ofShared, ...notes]), ...describeDowntime(view, proposal)];
 }
 
 function describeDestination(view: ServiceView, { settings }: Proposal, hasMtls: boolean): string {

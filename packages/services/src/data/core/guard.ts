@@ -10,6 +10,7 @@ import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { listVolumesOfFormerNames } from "./renamed.ts";
+import { listSharedPaths } from "./shared-storage.ts";
 import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
 import { findRivals, stripVersion } from "./writers.ts";
 
@@ -96,7 +97,28 @@ function findHeld(view: ServiceView, name: string, before: readonly UnitOption[]
     const [, pin] = [...view.fleet.pins()].find(([, { created }]) => created.includes(path)) ?? [];
     return pin === undefined ? [] : { unit: replicaUnit(name, 1), path, machineId: pin.machineId };
   });
-  return [...own, ...inherited].filter((volume) => before === undefined || isUsedForData(view, volume, before));
+  const pinned = [...own, ...inherited];
+  const shared = findShared(view, name, before).filter(({ path }) => !pinned.some((one) => one.path === path));
+  return [...pinned, ...shared].filter((volume) => before === undefined || isUsedForData(view, volume, before));
+}
+
+/** Returns the volumes on shared storage of a service that has run. They count as being on any machine. */
+function findShared(view: ServiceView, name: string, options: readonly UnitOption[] | undefined): StoredVolume[] {
+  const record = view.get("service", name);
+  if (options === undefined || record?.good === undefined || record.wanted.runtime.isJob) return [];
+  const unit = replicaUnit(name, 1);
+  const machineId = view.fleet.unit(unit)?.target ?? view.machinesFor(record.wanted)[0] ?? "";
+  const paths = listSharedPaths(view, { name, options, runtime: record.wanted.runtime });
+  return paths.map((path) => ({ unit, path, machineId }));
+}
+
+/** `AtMostOnce=` ends the pin of a host directory, and only the user knows whether the other machines have it. */
+function explainUnpinning(view: ServiceView, { path }: StoredVolume, proposal: Proposal): string | undefined {
+  const present = view.get("service", proposal.name)?.wanted.runtime;
+  if (present === undefined || present.fenceMs !== undefined || proposal.runtime.fenceMs === undefined)
+    return undefined;
+  const isUnpinned = listSharedPaths(view, proposal).includes(path) && !isWithin(path, "/var/lib");
+  return isUnpinned ? "would be left behind at the next move, unless all machines share that directory" : undefined;
 }
 
 /** A read-only mount counts if the service was the last to write to the volume. */
@@ -118,7 +140,7 @@ function findLosses(view: ServiceView, proposal: Proposal, before: Revision | un
   const held = findHeld(view, proposal.name, before?.options);
   return held.flatMap((volume) => {
     const layout = findLayout(view, volume, before);
-    const reason = explainLoss(volume, layout, proposal);
+    const reason = explainLoss(volume, layout, proposal) ?? explainUnpinning(view, volume, proposal);
     // The name of a destroyed service may be used for another program, unless that has a new volume in place of the old one.
     const isReused =
       before === undefined &&
