@@ -203,8 +203,10 @@ export class RollbackTargets {
       if (state?.settings === undefined) continue;
       const { phase, observeMs, failure, services = {} } = release.deployment ?? {};
       const isUnwatched = phase === "superseded" && observeMs !== undefined && Object.hasOwn(services, name);
-      // In a release that has failed as a whole, this service may still have run.
-      const hasSucceeded = release.hasSucceeded || (failure?.service !== name && !isUnwatched);
+      // In a release that has failed as a whole, this service may still have run. If only its settings have changed,
+      // its history cannot tell.
+      const isUntried = recorded.at(-1)?.revision === state.revision && hasWaitedFor(release, name, failure?.service);
+      const hasSucceeded = release.hasSucceeded || (failure?.service !== name && !isUnwatched && !isUntried);
       recorded.push({ ...state, number: release.number, isGood: hasSucceeded && this.#hasStayed(name, release) });
     }
     // A busy project has already dropped the releases of older revisions.
@@ -319,4 +321,11 @@ export class RollbackTargets {
     const facts = { container, image, imageConfig, entrypointWords, code: findCode(record, state.revision) };
     return { name, options, runtime, settings, dependsOn: state.dependsOn, ...facts };
   }
+}
+
+/** Reports whether a service needs another one in a release, directly or through others. */
+function hasWaitedFor({ services }: PastRelease, name: string, other: string | undefined): boolean {
+  const needed = new Set(readOwn(services, name)?.dependsOn);
+  for (const one of needed) for (const next of readOwn(services, one)?.dependsOn ?? []) needed.add(next);
+  return other !== undefined && needed.has(other);
 }
