@@ -24,6 +24,7 @@ import { isReplayPostponed } from "./replay.ts";
 import { groupForTest } from "./schedule.ts";
 import { requireWantedTime } from "./shortfall.ts";
 import { chooseBackup } from "./sources.ts";
+import { queueLogBackup } from "./state.ts";
 import { listSurvivors } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
@@ -52,6 +53,7 @@ export function enqueue(situation: Situation, change: Transaction, order: UserOr
     throw new ServiceError("too many operations are waiting (see: fleetctl volume operations)");
   const unrecorded = order.volumes.filter(({ id }) => view.get("volume", id) === undefined);
   for (const volume of unrecorded) addVolume(change, volume);
+  if (operation.request.isLog) return queueLogBackup(situation, change, operation);
   // One volume that cannot be backed up or tested must not keep the others from it.
   const isChecked = unrecorded.length === 0 && order.kind !== "backup" && order.kind !== "test";
   if ((isChecked && !open.some((other) => conflicts(operation, other))) || operation.request.session !== undefined)

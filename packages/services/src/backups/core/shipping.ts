@@ -4,7 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
 import type { Backup, Plan, VolumeRecord } from "@keelson/service-records/schemas";
 import type { LogShipment, TaskResult } from "@keelson/volumes/core";
-import { findProject, readCode } from "./code.ts";
+import { readCode } from "./code.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
 import { VANISHED } from "./off-site-checks.ts";
@@ -12,7 +12,7 @@ import { DAY_MS, HOUR_MS, LOG_AGE_MS_MAX, LOG_INTERVAL_MS, MINUTE_MS } from "./p
 import { conflicts, createOperation } from "./queue.ts";
 import { findAvailability } from "./recoverable.ts";
 import { readLineage } from "./stamps.ts";
-import { saveReleaseFirst } from "./state.ts";
+import { queueLogBackup } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 
 /**
@@ -101,9 +101,7 @@ export function shipLogs(situation: Situation, change: Transaction): void {
     const order = { kind: "backup", cause: "schedule", volumes: [volume], request: { isLog: true } } as const;
     const operation = createOperation(situation, order);
     if (listOpen(view).some((other) => conflicts(operation, other))) continue;
-    const project = findProject(view, volume);
-    const save = project === undefined ? undefined : saveReleaseFirst(situation, change, project);
-    const after = save === undefined ? undefined : [save];
-    return change.put("operation", operation.id, { ...operation, request: { ...operation.request, after } });
+    queueLogBackup(situation, change, operation);
+    return;
   }
 }

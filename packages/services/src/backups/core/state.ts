@@ -3,11 +3,12 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
 import type { OperationRecord } from "@keelson/service-records/schemas";
-import { hashValue } from "./code.ts";
+import { findProject, hashValue } from "./code.ts";
 import { findLocation, listServers } from "./machines.ts";
 import { HOUR_MS, isOlder, MINUTE_MS, RETRY_MS } from "./policy.ts";
 import { createOperation } from "./queue.ts";
 import type { Situation, Transaction } from "./transaction.ts";
+import { readVolumes } from "./usage.ts";
 
 /** Bounds the work of the servers while a deploy changes one service after another. */
 const URGENT_INTERVAL_MS = 30_000;
@@ -68,10 +69,21 @@ export function queueSave(situation: Situation, change: Transaction): string {
 }
 
 /**
- * Returns the save of the state that has to precede the next backup of a project's log, and queues it if necessary.
- * Otherwise the log could run two migrations ahead of the last release that a recovery knows.
+ * Queues the backup of a log, behind a save of the state if its project has a release that is not off-site. Otherwise
+ * the log could run two migrations ahead of the last release that a recovery knows.
  */
-export function saveReleaseFirst(situation: Situation, change: Transaction, project: string): string | undefined {
+export function queueLogBackup(situation: Situation, change: Transaction, backup: OperationRecord): OperationRecord {
+  const { view } = situation;
+  const [log] = readVolumes(view, backup.volumes);
+  const project = log && findProject(view, log);
+  const save = project === undefined ? undefined : saveReleaseFirst(situation, change, project);
+  const operation = save === undefined ? backup : { ...backup, request: { ...backup.request, after: [save] } };
+  change.put("operation", operation.id, operation);
+  return operation;
+}
+
+/** Returns the id of the save that has the last release of a project, and queues it if necessary. */
+function saveReleaseFirst(situation: Situation, change: Transaction, project: string): string | undefined {
   const { view } = situation;
   const { unsavedMs, offSite } = view.single("backup")?.state ?? {};
   const releasedMs = view.get("timeline", project)?.periods.at(-1)?.fromMs;
