@@ -15,8 +15,8 @@ import { readVolumes } from "./usage.ts";
 /** Bounds the record, and the saved releases that it keeps. */
 const PERIODS_MAX = 300;
 /**
- * A deploy passes through short periods, in which only some of its services are complete. They are kept for this
- * long.
+ * A deploy passes through short periods, in which only some of its services are complete. In a full record, those
+ * of this age go first.
  */
 const SHORT_KEPT_MS = 2 * DAY_MS;
 
@@ -118,11 +118,13 @@ function dropExpired({ view, nowMs }: Situation, periods: readonly Period[]): Pe
   const ids = new Set(periods.flatMap(({ release }) => Object.keys(view.get("saved", release)?.volumes ?? {})));
   const stretches = readVolumes(view, [...ids]).flatMap((volume) => listStretches(view, volume));
   const oldestMs = Math.min(...stretches.map(({ fromMs }) => fromMs));
+  const isFull = periods.length > PERIODS_MAX;
   const isNeeded = ({ fromMs, untilMs }: Period, index: number) => {
     const next = periods[index + 1];
     if (untilMs === undefined) return true;
     if (next === undefined) return stretches.length > 0;
-    return next.fromMs > oldestMs && (untilMs - fromMs >= MINUTE_MS || nowMs - untilMs < SHORT_KEPT_MS);
+    const isExpendable = isFull && untilMs - fromMs < MINUTE_MS && nowMs - untilMs >= SHORT_KEPT_MS;
+    return next.fromMs > oldestMs && !isExpendable;
   };
   return periods.filter(isNeeded).slice(-PERIODS_MAX);
 }
