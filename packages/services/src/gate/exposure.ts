@@ -1,10 +1,11 @@
 // The exposure of a service is every way to reach it. The gate remembers it when the service gives it up.
 
 import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
-import type { ServiceView } from "@keelson/service-records/core";
+import { replicaInfo, type ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { routesOf } from "../core/names.ts";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
+import { instancesOf } from "../core/units.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import type { Difference, NextState } from "./next-state.ts";
@@ -32,6 +33,13 @@ export const listProxyPorts = (spec: Spec): number[] => listListeners(spec).map(
 export const isHttpPort = ({ runtime }: Spec, target: number): boolean =>
   routesOf(runtime).some(({ id, exposed }) => id === "h0" && exposed === target);
 
+/** Reports whether a deploy has paused after the last of the old replicas has stopped, and its published ports with it. */
+function hasReplacedAll(view: ServiceView, { name, phase, wanted, failure }: ServiceRecord): boolean {
+  if (phase !== "paused" || failure?.unit === undefined) return false;
+  const revisions = Array.from(instancesOf(view, name), ({ options }) => replicaInfo(options)?.revision);
+  return revisions.every((revision) => revision === wanted.revision);
+}
+
 /** Returns who can reach a service. `rules` are those of all services. */
 export function readExposure(view: ServiceView, record: ServiceRecord, rules: readonly HostRule[]): Exposure {
   const { name, wanted, good = wanted, served = good } = record;
@@ -39,7 +47,8 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
   const hosts = rules
     .filter(({ service }) => service === name)
     .map((rule) => guardPlace(rule, resolveAccess(rules, rule)));
-  const published = specs.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
+  const publishing = hasReplacedAll(view, record) ? [wanted] : specs;
+  const published = publishing.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
   return {
     service: name,
     hosts,
