@@ -1,6 +1,6 @@
 // A path can inherit its lists from another service. It gets copies of them before a change of that service lifts them.
 
-import { type Access, findGuard, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
@@ -135,10 +135,6 @@ export function narrowCopies(next: NextState, before: Ingress): void {
       const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
       const own = { [kind]: resolveAccess(after, place)[kind] };
       if (!isOwn || !isLater || !isWider(own, inherited, kind)) continue;
-      // The first list of another project is not meant to replace the copy.
-      const guard = next.find(findGuard(others, place, kind)?.service ?? name);
-      const isForeign = earlier[kind] === undefined && guard?.wanted.runtime.project !== wanted.runtime.project;
-      if (isForeign && admitsNobody(admitBoth(own, { [kind]: inherited[kind] }))) continue;
       const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
       limits.set(formatPlace(place), { service: name, place, limit });
     }

@@ -339,6 +339,21 @@ it.for(["before", "during"])(
   },
 );
 
+it("gives a new password to another project's path, although its source was destroyed in between", async () => {
+  const { sim, user, finish, deploy } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }));
+  const own = defineService(define("api", 1, { hosts: [ADMIN] }));
+  const foreign = { ...own, name: "blog-api", runtime: { ...own.runtime, project: "blog" } };
+  await finish(user.call("deploy", { services: [foreign] }));
+  await finish(user.call("destroyService", {}, "shop-web"));
+
+  const withLogin = (login: typeof ANN) => deploy(define("web", 1, { hosts: [SHOP], logins: [login] }));
+  await expect(withLogin({ ...ANN, user: "bob" })).rejects.toThrow("blog-api would admit other visitors");
+  const renewed = { ...ANN, hash: `{SHA}${"b".repeat(27)}=` };
+  await withLogin(renewed);
+  expect(resolveAccess(listHostRules(sim.view.listedServices()), ADMIN).logins).toEqual([renewed]);
+});
+
 it.for([
   ["host", "bridge", "would use the network of its machine again"],
   ["bridge", "none", "would have a network again"],
