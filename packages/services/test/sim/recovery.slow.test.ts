@@ -266,8 +266,12 @@ describe("a recovery", () => {
     const isRunning = () => sim.fleet.hosts("shop-db@1.service").length > 0;
     const isBack = () => sim.view.get("restore", "shop")?.phase === "starting" && isRunning();
     await sim.fleet.until("the database has started again", isBack, 5 * MINUTE_MS);
-    expect(await problems()).toContain("volume shop_db: it is recoverable only up to");
+    // Which of the two it says depends on whether a save of the state has seen the undo yet.
+    expect(await problems()).toMatch(
+      /volume shop_db: (it is recoverable only up to|a recovery would bring back the data)/,
+    );
     await sim.fleet.run(40_000);
+    expect(await problems()).toContain("volume shop_db: it is recoverable only up to");
     const shownMs = (await readStatus()).recoverable?.find(({ volume }) => volume === "shop_db")?.untilMs ?? 0;
     expect(shownMs).toBeGreaterThan(atMs + 4 * MINUTE_MS);
     expect((await recover(shop)).sim.view.get("restore", "shop")?.atMs).toBeGreaterThanOrEqual(shownMs);
