@@ -107,7 +107,8 @@ function findShared(view: ServiceView, name: string, options: readonly UnitOptio
   const record = view.get("service", name);
   if (options === undefined || record?.good === undefined || record.wanted.runtime.isJob) return [];
   const unit = replicaUnit(name, 1);
-  const machineId = view.fleet.unit(unit)?.target ?? view.machinesFor(record.wanted)[0] ?? "";
+  const [anyMachine = ""] = view.machinesFor(record.wanted);
+  const machineId = view.fleet.unit(unit)?.target ?? anyMachine;
   const paths = listSharedPaths(view, { name, options, runtime: record.wanted.runtime });
   return paths.map((path) => ({ unit, path, machineId }));
 }
