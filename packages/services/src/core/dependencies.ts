@@ -2,6 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "./catalog.ts";
+import { listEarlier, listReachable } from "./graph.ts";
 import { wasStartedAlone } from "./older-versions.ts";
 
 /** Returns the services that a service needs directly. Undefined if no deploy of this version has recorded them. */
@@ -13,19 +14,16 @@ export function findDependencies(view: ServiceView, name: string): readonly stri
 /** The services of a command, whose dependencies replace the recorded ones. */
 type Planned = readonly { readonly name: string; readonly dependsOn?: readonly string[] }[];
 
+const readDirect = (view: ServiceView, planned: Planned) => (name: string) =>
+  planned.find((one) => one.name === name)?.dependsOn ?? findDependencies(view, name);
+
 /** Returns the given services, and all that they need directly or through others. */
-export function addDependencies(view: ServiceView, names: readonly string[], planned: Planned = []): Set<string> {
-  const found = new Set(names);
-  for (const name of found) {
-    const direct = planned.find((one) => one.name === name)?.dependsOn ?? findDependencies(view, name) ?? [];
-    for (const next of direct) found.add(next);
-  }
-  return found;
-}
+export const addDependencies = (view: ServiceView, names: readonly string[], planned: Planned = []): Set<string> =>
+  new Set(listReachable(names, readDirect(view, planned)));
 
 /** Returns the services that one needs, directly or through others. Services that need each other have no order. */
 export const listPrerequisites = (view: ServiceView, name: string, planned: Planned = []): string[] =>
-  [...addDependencies(view, [name], planned)].filter((other) => !addDependencies(view, [other], planned).has(name));
+  listEarlier(name, readDirect(view, planned));
 
 /** Sorts services so that each comes after all that it needs. */
 export function sortForStart<Service extends Planned[number]>(

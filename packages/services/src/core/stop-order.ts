@@ -3,6 +3,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { ReleaseRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { memoize } from "@keelson/types";
 import { readReleases } from "./catalog.ts";
+import { listEarlier } from "./graph.ts";
 
 type Graph = ReadonlyMap<string, readonly string[]>;
 
@@ -19,19 +20,13 @@ const readGraphs = memoize((releases: ReadonlyMap<string, ReleaseRecord>): Reado
   return graphs;
 });
 
-function listReachable(graph: Graph | undefined, first: string): string[] {
-  const found = new Set([first]);
-  for (const name of found) for (const next of graph?.get(name) ?? []) found.add(next);
-  return [...found];
-}
-
 /**
  * Returns the services that must outlast one, because it needs them directly or through others. Those others may be
  * gone already. Services that need each other have no order.
  */
 export function listNeeded(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
   const graph = readGraphs(readReleases(view)).get(wanted.runtime.project);
-  return listReachable(graph, name).filter((other) => !listReachable(graph, other).includes(name));
+  return listEarlier(name, (one) => graph?.get(one));
 }
 
 /** Sorts services so that each comes before all that it needs. */

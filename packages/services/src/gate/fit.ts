@@ -6,6 +6,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { findDeployment, findRelease, listStoredReleases, readOwn } from "../core/catalog.ts";
+import { listEarlier } from "../core/graph.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec } from "../core/progress.ts";
 import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
@@ -129,13 +130,7 @@ const readCode = (release: ReleaseRecord, service: ServiceRecord): string | unde
 
 /** Returns the migrations that a service needs in a release, directly or through other services. */
 function listMigrations(view: ServiceView, release: ReleaseRecord | undefined, service: string): ServiceRecord[] {
-  const listNeeded = (name: string) => {
-    const names = new Set([name]);
-    for (const one of names) for (const next of readOwn(release?.services ?? {}, one)?.dependsOn ?? []) names.add(next);
-    return names;
-  };
-  // Services that need each other have no order.
-  const names = [...listNeeded(service)].filter((name) => !listNeeded(name).has(service));
+  const names = listEarlier(service, (name) => readOwn(release?.services ?? {}, name)?.dependsOn);
   // What a pruned migration has done is still in the data, or else a restore has taken it back.
   const find = (name: string) => {
     const record = view.get("service", name);

@@ -6,6 +6,7 @@ import type { SavedRelease, ServiceRecord, Spec, VolumeRecord } from "@keelson/s
 import type { UnitName } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
 import { listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { listReachable } from "../../core/graph.ts";
 import { findRunningSpec, isWaitingForData, wantsReplicas } from "../../core/progress.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
@@ -56,10 +57,13 @@ export function listDependents(view: ServiceView, volume: VolumeRecord): Service
   const declared = [...new Set(owners.map(({ wanted }) => wanted.runtime.project))].flatMap((project) =>
     Object.entries(listStoredReleases(view, project).at(-1)?.services ?? {}),
   );
-  const names = new Set(owners.map(({ name }) => name));
-  for (const name of names)
-    for (const [other, { dependsOn }] of declared) if (dependsOn?.includes(name)) names.add(other);
-  return [...names].sort().flatMap((name) => [view.listedService(name) ?? []].flat().filter(isMember));
+  const listClients = (name: string) =>
+    declared.filter(([, { dependsOn }]) => dependsOn?.includes(name)).map(([client]) => client);
+  const names = listReachable(
+    owners.map(({ name }) => name),
+    listClients,
+  );
+  return names.sort().flatMap((name) => [view.listedService(name) ?? []].flat().filter(isMember));
 }
 
 /** As for the backup before a deploy, a migration counts with all of its revision, and any other service with its image. */

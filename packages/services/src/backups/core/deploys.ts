@@ -4,7 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated, listOpen } from "@keelson/service-records/core";
 import type { DeployBackup, ProjectRestore, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
-import { findDependencies } from "../../core/dependencies.ts";
+import { addDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
 import { listSharedPaths } from "../../data/core/shared-storage.ts";
@@ -38,19 +38,14 @@ export function planDeployBackup(
   const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
   if (!isRun && !hasNewImage(view, { proposal, record }))
     return old?.backup?.isPending === true && old.phase === "deploying" ? old.backup : undefined;
-  const services = new Set([name]);
-  for (const one of services) {
-    const declared = all.find((other) => other.proposal.name === one)?.proposal.dependsOn;
-    for (const next of declared ?? findDependencies(view, one) ?? []) services.add(next);
-  }
+  const planned = all.map((change) => change.proposal);
+  const services = addDependencies(view, [name], planned);
   const isAffected = (volume: VolumeRecord) =>
     listUsers(view, volume).some((unit) => services.has(parseReplicaUnit(unit)?.service ?? "")) &&
     !isLogVolume(volume) &&
     !isAwaitingReplay(view, volume) &&
     findSchedule(view, volume, { isDeploying: true }) !== undefined;
-  const newcomers = all
-    .map((change) => change.proposal)
-    .filter((one) => services.has(one.name) && isNewcomer(view, one));
+  const newcomers = planned.filter((one) => services.has(one.name) && isNewcomer(view, one));
   const isAtRisk = (volume: VolumeRecord) => isAffected(volume) || newcomers.some((one) => inherits(view, one, volume));
   const volumes = [...view.all("volume").values()].filter(isAtRisk).map(({ id }) => id);
   if (volumes.length === 0) return undefined;

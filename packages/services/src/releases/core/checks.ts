@@ -12,6 +12,7 @@ import {
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { formatName } from "../../backups/core/usage.ts";
+import { listNeeded } from "../../core/graph.ts";
 import { hostNames, routesOf } from "../../core/names.ts";
 import { type Change, type Proposal, type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
 import { isData } from "../../data/core/volumes.ts";
@@ -195,10 +196,9 @@ export function checkAccess(view: ServiceView, changes: readonly Proposed[], rul
 
 /** Refuses services that would wait for each other. @throws ServiceError */
 export function checkOrder(next: NextState, proposal: Proposal): void {
-  const awaited = new Set(next.get(proposal.name).after);
-  for (const name of awaited) for (const other of next.find(name)?.after ?? []) awaited.add(other);
-  if (awaited.has(proposal.name))
-    throw refusal(proposal, "After=", `has a cycle among ${[...awaited].sort().join(", ")}`);
+  const awaited = listNeeded(proposal.name, (name) => next.find(name)?.after);
+  if (awaited.includes(proposal.name))
+    throw refusal(proposal, "After=", `has a cycle among ${awaited.sort().join(", ")}`);
 }
 
 export const refuseOneOff = ({ name }: ServiceRecord): ServiceError =>

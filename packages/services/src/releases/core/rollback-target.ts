@@ -3,6 +3,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Revisions } from "@keelson/service-records/schemas";
 import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from "@keelson/service-records/schemas";
 import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { listNeeded } from "../../core/graph.ts";
 import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
 import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
@@ -325,7 +326,6 @@ export class RollbackTargets {
 
 /** Reports whether a service needs another one in a release, directly or through others. */
 function hasWaitedFor({ services }: PastRelease, name: string, other: string | undefined): boolean {
-  const needed = new Set(readOwn(services, name)?.dependsOn);
-  for (const one of needed) for (const next of readOwn(services, one)?.dependsOn ?? []) needed.add(next);
-  return other !== undefined && needed.has(other);
+  const needed = listNeeded(name, (one) => readOwn(services, one)?.dependsOn);
+  return other !== undefined && needed.includes(other);
 }

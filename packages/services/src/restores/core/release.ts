@@ -11,6 +11,7 @@ import { draftRelease } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readOwn } from "../../core/catalog.ts";
+import { listNeeded } from "../../core/graph.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
@@ -36,13 +37,6 @@ export interface ReleaseFiles {
   readonly present: ReadonlyMap<string, readonly UnitOption[]>;
 }
 
-/** Returns the services that one needs, directly or through others. A migration in between does not run, and so cannot make it wait. */
-function listNeeded({ dependsOn = [] }: SavedService, all: readonly SavedService[]): string[] {
-  const found = new Set(dependsOn);
-  for (const name of found) for (const next of all.find((one) => one.name === name)?.dependsOn ?? []) found.add(next);
-  return [...found];
-}
-
 /** As in a rollback, a service keeps today's secrets, host names and number of replicas. @throws ServiceError */
 function propose(
   view: ServiceView,
@@ -62,7 +56,9 @@ function propose(
     ({ content }) => !isReadable(view, content) || view.get("content", content) === undefined,
   );
   if (lost !== undefined) throw new ServiceError(`${name} needs ${lost.name}, which the cluster can no longer read`);
-  const after = listNeeded(service, all).filter((other) => other !== name);
+  // A migration in between does not run, so a service also waits for what it needs through others.
+  const needed = listNeeded(name, (other) => all.find((one) => one.name === other)?.dependsOn);
+  const after = needed.filter((other) => other !== name);
   const order = { after, afterStart: after, reliesOnRestarts: true };
   const origin = keptServices.includes(name) ? draftRelease(view, project).release : view.get("saved", release);
   const code = findSavedCode(view, name, readOwn(origin?.services ?? {}, name)?.hash);
