@@ -51,8 +51,9 @@ export class SimOperator {
   constructor(sim: SimServices) {
     const { fleet, view } = sim;
     this.#sim = sim;
-    const draft = async (data: Uint8Array) => {
-      const id = makeContentId(crc32(0, data));
+    const draft = async (content: unknown) => {
+      const bytes = content instanceof Uint8Array ? content : Buffer.from(JSON.stringify(content));
+      const id = makeContentId(crc32(0, bytes));
       return { id, save: () => this.#write([view.put("content", id, {})]) };
     };
     const { registry, writer, random } = fleet;
