@@ -25,12 +25,13 @@ export interface Recovered {
 
 export async function loseCluster(site: Site, monitor: Monitor): Promise<Disaster> {
   await waitFor("a list of operations", () => monitor.listOperations(), PATIENCE);
-  const { recoverableMs } = await waitFor("a list of volumes", () => monitor.sample(), PATIENCE);
+  // Right after a restore, the status reports a problem instead of a time, so there would be nothing to compare.
+  const readRecoverableMs = async () => (await monitor.sample())?.recoverableMs;
+  const shownMs = await waitFor("a recoverable time of the database", readRecoverableMs, PATIENCE);
   const lostMs = Date.now();
   await site.loseServers();
   site.note("script", "disaster");
-  assert(recoverableMs !== undefined, "the database is recoverable");
-  return { shownMs: recoverableMs, lostMs };
+  return { shownMs, lostMs };
 }
 
 /** @throws Error unless the application runs again */
