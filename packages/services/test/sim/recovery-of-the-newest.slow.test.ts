@@ -76,6 +76,18 @@ describe("a recovery takes the newest data", () => {
     expect((await recover(shop)).started).toContain("shop-db@1.service");
   });
 
+  it("although a restored service has never become ready", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    sim.onProbe = (unit) => (unit.startsWith("shop-web") ? "nothing listens" : undefined);
+    await operator.call("restoreBackup", { volume: "shop" });
+    await pass(10);
+    await sim.skip(DAY_MS);
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await pass(3);
+    expect(sim.view.get("service", "shop-web")?.phase).toBe("paused");
+    expect((await recover(shop)).plan).toMatch(new RegExp(`shop_db returns to .*the backup ${readRows(sim)}`));
+  });
+
   it("that an undo has not given up", async () => {
     const { shop, sim, operator, pass, now } = await start({});
     const atMs = now();

@@ -222,7 +222,8 @@ describe.each(["switching", "starting"])("a restore that loses a machine in the 
   it.each([0, 30])("can be repeated on another machine after %i minutes", async (minutes) => {
     const { shop, sim, versions } = await loseMachine();
     await sim.skip(minutes * MINUTE_MS);
-    expect(await shop.restore({ machineId: "m4", isForced: true })).toMatch(/^restored release 1 and its data\./);
+    // The first restore has deployed release 2, and the database has had a backup since.
+    expect(await shop.restore({ machineId: "m4", isForced: true })).toMatch(/^restored release 2 and its data\./);
     expect(await versions()).toBe("v1 on 1");
   });
 });

@@ -66,6 +66,13 @@ export function listDependents(view: ServiceView, volume: VolumeRecord): Service
   return names.sort().flatMap((name) => [view.listedService(name) ?? []].flat().filter(isMember));
 }
 
+/**
+ * Returns the spec whose code fits a service's data. That is what it has last run completely. A restore brings the
+ * code together with the data, so that counts at once, even if it never becomes ready.
+ */
+export const findSpecOfData = (record: ServiceRecord): Spec | undefined =>
+  findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
+
 /** As for the backup before a deploy, a migration counts with all of its revision, and any other service with its image. */
 function identify({ history }: ServiceRecord, spec: Spec | undefined, revision = spec?.revision): string | undefined {
   const entry = history.find((one) => one.revision === revision);
@@ -73,7 +80,7 @@ function identify({ history }: ServiceRecord, spec: Spec | undefined, revision =
   return entry?.image;
 }
 
-/** Reports whether a service has begun to run other code than `findRunningSpec` says. */
+/** Reports whether a service has begun to run other code than `findSpecOfData` says. */
 function isChanging(view: ServiceView, record: ServiceRecord): boolean {
   const { name, phase, wanted, failure, isReverted, runs = [] } = record;
   // The earlier revision does not start on what the failed one has left.
@@ -83,15 +90,15 @@ function isChanging(view: ServiceView, record: ServiceRecord): boolean {
     ...Array.from(instancesOf(view, name), ({ options }) => replicaInfo(options)?.revision),
     ...runs.flatMap(({ revision }) => (revision === wanted.revision ? revision : [])),
   ];
-  const running = identify(record, findRunningSpec(record));
+  const running = identify(record, findSpecOfData(record));
   return begun.some((revision) => identify(record, wanted, revision) !== running);
 }
 
-/** Returns a hash of the code that has last run completely on a volume, or undefined if no service uses it. */
+/** Returns a hash of the code that fits the data in a volume, or undefined if no service uses it. */
 export function hashCode(view: ServiceView, volume: VolumeRecord): string | undefined {
   const services = listDependents(view, volume);
   const parts = services.flatMap((record) => {
-    const part = identify(record, findRunningSpec(record));
+    const part = identify(record, findSpecOfData(record));
     return part === undefined ? [] : [record.name, part];
   });
   return services.length === 0 ? undefined : hashValue(parts);
@@ -107,18 +114,9 @@ export function hashSavedCode(view: ServiceView, volume: VolumeRecord, { service
   return hashValue(parts);
 }
 
-/** Reports whether a restore has deployed a service that has not run yet. That can outlast the restore. */
-function isStartingAfterRestore(record: ServiceRecord): boolean {
-  const { isRestored, good, phase } = record;
-  return isRestored === true && good === undefined && (phase === "deploying" || isWaitingForData(record));
-}
-
-/** Reports whether a restore has given a volume other data, and a service does not run the release of that data yet. */
-function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, record: ServiceRecord): boolean {
-  const { name, wanted, good } = record;
-  if (isStartingAfterRestore(record)) return true;
+/** Reports whether a restore has given a volume other data, and has not deployed the release of that data yet. */
+function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, { name, wanted }: ServiceRecord): boolean {
   const restore = view.get("restore", wanted.runtime.project);
-  if (restore?.phase === "starting") return good === undefined;
   if (restore === undefined || !listHeld(restore).includes(name)) return false;
   return restore.heldServices?.includes(name) === true || (replaced?.atMs ?? 0) >= restore.createdMs;
 }

@@ -5,8 +5,7 @@ import type { SavedRelease, SavedService, ServiceRecord, Spec } from "@keelson/s
 import { contentsOf } from "@keelson/service-records/schemas";
 import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
-import { findRunningSpec } from "../../core/progress.ts";
-import { findProject, hashCode, hashValue } from "./code.ts";
+import { findProject, findSpecOfData, hashCode, hashValue } from "./code.ts";
 import { listOpenRestores } from "./holds.ts";
 
 /** The part of a `SavedService` that the view has. The rest is in its revision. */
@@ -45,8 +44,7 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
 export function draftRelease(view: ServiceView, project: string): ReleaseDraft {
   const declared = listStoredReleases(view, project).at(-1)?.services ?? {};
   const services = listMembers(view, project).flatMap((record) => {
-    // A later restore to this release must not destroy a service that is still waiting for its machine.
-    const spec = findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
+    const spec = findSpecOfData(record);
     return spec === undefined ? [] : draftService(record, spec, readOwn(declared, record.name)?.dependsOn);
   });
   const secrets = services.flatMap(({ draft: { runtime, settings } }) => {
