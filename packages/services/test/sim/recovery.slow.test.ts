@@ -309,6 +309,14 @@ describe("a recovery", () => {
     expect([started[0], started.length]).toEqual(["shop-db@1.service", 3]);
   });
 
+  it("does not let a client wait for itself if it shares the volume of its database", async () => {
+    const { shop, pass } = await start({});
+    const client = { name: "api", version: 1, replicas: 1, after: ["db"], mounts: { "/rows": "shop_db" } };
+    await shop.deploy([...describeShop(1), client]);
+    await pass(2);
+    expect((await recover(shop)).started).toContain("shop-api@1.service");
+  });
+
   it("lets one server stand in for machines with different labels", async () => {
     const { shop, operator, sim, pass } = await start();
     await sim.fleet.drive(

@@ -3,6 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
+import type { UnitName } from "@keelson/types";
 import { listPrerequisites } from "../../core/dependencies.ts";
 import { isOlder, MINUTE_MS } from "./policy.ts";
 import { listHolding } from "./queue.ts";
@@ -14,23 +15,32 @@ import { listUsers } from "./usage.ts";
 /** Time for a database to become ready on its restored data. After it, the clients may as well try. */
 const START_MS = 10 * MINUTE_MS;
 
+/** A volume, and those of its users that some service needs. That service may use the volume too. */
+interface Need {
+  readonly volume: VolumeRecord;
+  readonly units: readonly UnitName[];
+}
+
 /** Returns the volumes of the services that a service needs. */
-function listNeededVolumes(view: ServiceView, service: string): VolumeRecord[] {
+function listNeeds(view: ServiceView, service: string): Need[] {
   const needed = listPrerequisites(view, service);
-  const isNeeded = (unit: string) => needed.some((name) => name === parseReplicaUnit(unit)?.service);
-  return needed.length === 0
-    ? []
-    : [...view.all("volume").values()].filter((one) => listUsers(view, one).some(isNeeded));
+  if (needed.length === 0) return [];
+  const isNeeded = (unit: UnitName) => needed.some((name) => name === parseReplicaUnit(unit)?.service);
+  const all = [...view.all("volume").values()].map((volume) => ({
+    volume,
+    units: listUsers(view, volume).filter(isNeeded),
+  }));
+  return all.filter(({ units }) => units.length > 0);
 }
 
 /** Returns the services that have to wait when a recovery begins. */
 export function listClients(view: ServiceView): string[] {
   const servers = view.listedServices().filter(({ wanted }) => !wanted.runtime.isJob);
-  return servers.map(({ name }) => name).filter((name) => listNeededVolumes(view, name).some(({ isLost }) => isLost));
+  return servers.map(({ name }) => name).filter((name) => listNeeds(view, name).some(({ volume }) => volume.isLost));
 }
 
 /** Reports whether the service of a volume is going to be ready without the operator's help, and is not yet. */
-function isOnItsWay(situation: Situation, volume: VolumeRecord): boolean {
+function isOnItsWay(situation: Situation, { volume, units }: Need): boolean {
   const { view } = situation;
   if (listHolding(view).some(({ cause, volumes }) => cause === "recovery" && volumes.includes(volume.id))) return true;
   if (isAwaited(view, volume)) {
@@ -38,7 +48,7 @@ function isOnItsWay(situation: Situation, volume: VolumeRecord): boolean {
     return planned !== undefined && ("id" in planned || planned.needs !== "operator");
   }
   if (isOlder(situation, volume.replaced?.atMs, START_MS)) return false;
-  return listUsers(view, volume).some((unit) => checkReady(view, unit, volume.machineId) !== undefined);
+  return units.some((unit) => checkReady(view, unit, volume.machineId) !== undefined);
 }
 
 /** Lets the services run whose databases are back. A deploy has its own order. */
@@ -47,8 +57,7 @@ export function releaseClients(situation: Situation, change: Transaction): void 
   const settings = view.single("backup");
   const waiting = settings?.recovery?.waiting ?? [];
   const mustWait = (name: string) =>
-    view.get("service", name)?.phase !== "deploying" &&
-    listNeededVolumes(view, name).some((one) => isOnItsWay(situation, one));
+    view.get("service", name)?.phase !== "deploying" && listNeeds(view, name).some((one) => isOnItsWay(situation, one));
   const left = waiting.filter(mustWait);
   if (settings?.recovery !== undefined && left.length < waiting.length)
     change.putSingle("backup", { ...settings, recovery: { ...settings.recovery, waiting: left } });
