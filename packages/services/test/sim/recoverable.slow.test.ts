@@ -26,6 +26,22 @@ describe("the status", () => {
     expect(await problems()).not.toContain("error");
   });
 
+  it("shows the point in an earlier location, while the present one has only backups from the middle of a deploy", async () => {
+    const original = await start({});
+    const { sim, user } = await recover(original.shop);
+    const pointMs = findRecoverableMs(sim.view, sim.volume("shop_db"));
+    await user.deploy(describeShop(2, "hang"), { skipsBackup: true });
+    await sim.skip(MINUTE_MS);
+    const location = { id: "next", url: "s3:next", createdMs: sim.situation.nowMs, sealed: { keyId: "", file: "" } };
+    await sim.submit(() => [{ kind: "configure", volumes: [], request: { settings: { location } } }]);
+    await sim.skip(HOUR_MS);
+    await user.call("runBackup", { volumes: ["shop_db"] });
+    await sim.fleet.run(3 * MINUTE_MS);
+    expect(sim.volume("shop_db").backups.at(-1)).toMatchObject({ location: "next", stamp: { code: "" } });
+    expect(findRecoverableMs(sim.view, sim.volume("shop_db"))).toBe(pointMs);
+    expect(pointMs).toBeLessThan(original.now());
+  });
+
   it("claims no time while the state off-site lacks an undo", async () => {
     const { shop, sim, operator, pass, now, readStatus, problems } = await start();
     const atMs = now() - MINUTE_MS;

@@ -41,7 +41,7 @@ export async function recover({ sim: original }: SimShop, slowMs = 100) {
   onTestFinished(() => sim[Symbol.asyncDispose]());
   await sim.fleet.run(60_000 + 8 * slowMs);
   const plan = (await user.call("listOperations", {})).operations.flatMap((one) => one.plan ?? []).join("\n");
-  return { sim, started, plan };
+  return { sim, user, started, plan };
 }
 
 /** Changes the secret while the database cannot be backed up, so its last backup has the earlier value. */

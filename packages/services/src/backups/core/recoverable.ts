@@ -51,14 +51,25 @@ function recallAnswers(view: ServiceView): Map<string, readonly Selection[]> {
   return selections;
 }
 
+/** Returns the backups of the newest restore point, if that has the volume. */
+function selectPoint(view: ServiceView, volume: VolumeRecord, isAvailable: Availability) {
+  const project = findProject(view, volume);
+  const point = project === undefined ? undefined : findPoint(view, project, Infinity, isAvailable);
+  return point?.selections.some((one) => one.volume.id === volume.id) ? point.selections : undefined;
+}
+
 /** Returns the backups that a recovery would use for a volume, and for those that return with it. */
 export function selectForRecovery(view: ServiceView, volume: VolumeRecord): readonly Selection[] {
   return recallAnswers(view).getOrInsertComputed(volume.id, () => {
     const isAvailable = findAvailability(view);
-    const project = findProject(view, volume);
-    const point = project === undefined ? undefined : findPoint(view, project, Infinity, isAvailable);
-    const isInPoint = point?.selections.some((one) => one.volume.id === volume.id) === true;
-    return isInPoint ? point.selections : selectNewest(view, volume, isAvailable);
+    const ofPoint = selectPoint(view, volume, isAvailable);
+    if (ofPoint !== undefined) return ofPoint;
+    const newest = selectNewest(view, volume, isAvailable);
+    const present = findLocation(view)?.id;
+    if (newest.length === 0 || present === undefined) return newest;
+    // A recovery prefers a point in an earlier location to backups that fit no release.
+    const isAnywhere: Availability = (backup) => isAvailable(backup) || (backup.location ?? present) !== present;
+    return selectPoint(view, volume, isAnywhere) ?? newest;
   });
 }
 
