@@ -6,8 +6,8 @@ import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { formatInstant } from "../../src/backups/core/sources.ts";
 import { listMembers } from "../../src/core/history.ts";
 import type { FileService, SimOperator } from "../../src/testing/sim-operator.ts";
-import { SimShop } from "../../src/testing/sim-shop.ts";
-import { recover, start } from "./shop-stories.ts";
+import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import { failBackups, ROWS, recover, start } from "./shop-stories.ts";
 
 describe("a recovery of a project that was rearranged after its last backup", () => {
   const hosts = [{ host: "shop.test", prefix: "" }];
@@ -158,4 +158,22 @@ describe("a recovery takes the newest backup of a database", () => {
     const { backup, plan } = await recoverAfter(store("cache"), {});
     expect(plan).toMatch(new RegExp(`shop_db returns to .*the backup ${backup}`));
   });
+});
+
+it.each([
+  ["a host", { hosts: [{ host: "admin.example", prefix: "" }] }],
+  ["a port and a volume", { listeners: [{ port: 7000, target: 8080 }], mounts: { "/data": "shop_notes" } }],
+])("does not bring back a destroyed service with %s", async (_, settings) => {
+  const { shop, sim, operator, pass } = await start({});
+  const ports = [{ port: 8080, isHttp: true }];
+  const admin = { name: "admin", version: 1, image: "admin:1", replicas: 1, after: ["db"], ports, ...settings };
+  await shop.deploy([...describeShop(1), { ...admin, network: "bridge" }]);
+  await sim.skip(HOUR_MS);
+  await pass(2);
+  failBackups(sim, ROWS);
+  await operator.call("destroyService", {}, "shop-admin");
+  await pass(6);
+  const { plan, started } = await recover(shop);
+  expect(plan).toContain("the service shop-admin stays destroyed");
+  expect(started.sort()).toEqual(["shop-db@1.service", "shop-web@1.service"]);
 });

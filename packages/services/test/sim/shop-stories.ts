@@ -44,11 +44,16 @@ export async function recover({ sim: original }: SimShop, slowMs = 100) {
   return { sim, user, started, plan };
 }
 
-/** Changes the secret while the database cannot be backed up, so its last backup has the earlier value. */
-export async function changeSecretUnsaved({ sim, operator }: SimShop): Promise<void> {
+/** Lets all further backups of the volume at some path fail. */
+export function failBackups(sim: SimShop["sim"], path: string): void {
   sim.disks.onTask = ({ task }) => {
-    if (task.type === "backup" && task.volumes.some(({ path }) => path === ROWS)) throw new Error("the disk is full");
+    if (task.type === "backup" && task.volumes.some((one) => one.path === path)) throw new Error("the disk is full");
     return 200;
   };
+}
+
+/** Changes the secret while the database cannot be backed up, so its last backup has the earlier value. */
+export async function changeSecretUnsaved({ sim, operator }: SimShop): Promise<void> {
+  failBackups(sim, ROWS);
   await operator.setSecret("key", "two");
 }

@@ -19,6 +19,7 @@ import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { listPresentUsers, selectReturningSecrets } from "./data-secrets.ts";
+import { isClosedByUser } from "./destroyed.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
 
@@ -132,7 +133,10 @@ function planReturn(
     );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
   const secrets = selectReturningSecrets(view, point.release, own);
-  const returning = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point, own);
+  const outpaced = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point, own);
+  // Nobody can give the consent that a restore would need for these.
+  const closed = outpaced.filter((name) => isClosedByUser(view, project, name));
+  const returning = outpaced.filter((name) => !closed.includes(name));
   const keptServices = listPresentUsers(view, project, secrets).filter((name) => !returning.includes(name));
   // Unless the release returns, a volume that is no longer used is only restored on request.
   const choices = own.filter(
