@@ -452,12 +452,14 @@ export const ProjectRestore = Undoable.extend({
   /** The services that it stops and then deploys or destroys, and those of them that it has not dealt with yet. */
   services: texts,
   remaining: texts.optional(),
-  /** For a recovery: the secrets that return with the data, and the contents that they get. */
+  /** For a recovery and the answer to its question: the secrets that return with the data, and the contents that they get. */
   secrets: z.record(text, text).optional(),
   /** For a recovery: those of `services` that only need these secrets, and keep their present definitions. */
   keptServices: texts.optional(),
   /** For a recovery: the hosts and paths that are left without a service, although the restored release had hosts. */
   lostHosts: texts.optional(),
+  /** For a recovery: what the operator has to decide. Its volumes wait until another restore replaces this one. */
+  question: text.optional(),
   /** Since when one of its services has been waiting for a machine that is offline. */
   offlineMs: number.optional(),
   /** The services that the restore before it has left stopped. */

@@ -1,6 +1,6 @@
 // What a new cluster gets back if the old one was lost soon after a deploy, or while one was stuck.
 
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { formatInstant } from "../../src/backups/core/sources.ts";
@@ -176,4 +176,50 @@ it.each([
   const { plan, started } = await recover(shop);
   expect(plan).toContain("the service shop-admin stays destroyed");
   expect(started.sort()).toEqual(["shop-db@1.service", "shop-web@1.service"]);
+});
+
+describe("a recovery waits for the operator if a complete point would lose hours", () => {
+  async function recoverWithoutQueue() {
+    const { shop, sim, operator, pass } = await start({});
+    const queue = { name: "queue", version: 1, image: "queue:1", replicas: 1, mounts: { "/data": "shop_queue" } };
+    const describeFile = (version: number) => [
+      queue,
+      ...describeShop(version).map((one) => (one.isJob ? { ...one, after: ["db", "queue"] } : one)),
+    ];
+    await shop.deploy(describeFile(1));
+    await sim.skip(6 * HOUR_MS);
+    await pass(2);
+    await sim.skip(3 * HOUR_MS);
+    // So the complete point is recent, although its backup of the database is not.
+    await operator.call("runBackup", { volumes: ["shop_queue"] });
+    await pass(2);
+    failBackups(sim, "/var/lib/rkt/volumes/shop_queue");
+    await shop.deploy(describeFile(2), { skipsBackup: true });
+    const readSecret = () => sim.view.get("secret", "key")?.content;
+    const earlierSecret = readSecret();
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await operator.call("runBackup", { volumes: ["shop_db"] });
+    await pass(3);
+    const newest = sim.volume("shop_db").backups.at(-1)?.id;
+    return { ...(await recover(shop)), newest, secrets: [readSecret(), earlierSecret] };
+  }
+
+  it.each([
+    ["the newest data", 0, "v2"],
+    ["the complete point", 1, "v1"],
+  ])("and then restores %s", async (_, choice, version) => {
+    const { sim, user, started, newest, secrets } = await recoverWithoutQueue();
+    const { problems } = await user.call("getBackupStatus", {});
+    const question = problems.find(({ message }) => message.includes("no backup of shop_queue has run"));
+    assert(question !== undefined, "the status asks the question");
+    const ids = Array.from(question.message.matchAll(/--id (\w+)/g), ([, id]) => id);
+    expect([started, ids[0]]).toEqual([[], newest]);
+
+    await user.call("restoreBackup", { volume: "shop", backup: ids[choice] });
+    await sim.fleet.until("the restore has ended", () => sim.view.get("restore", "shop")?.end !== undefined, HOUR_MS);
+    expect(sim.view.get("restore", "shop")?.end?.isSuccess).toBe(true);
+    expect(await user.listRunning("web")).toEqual([version]);
+    expect(sim.view.get("secret", "key")?.content).toBe(secrets[choice]);
+  });
 });

@@ -37,6 +37,11 @@ export function listRecoveryChoices(view: ServiceView): Choice[] {
   );
 }
 
+/** Returns what the operator has to decide before a recovery restores a volume. */
+export function findQuestion(view: ServiceView, { id }: VolumeRecord): string | undefined {
+  return listOpenRestores(view).find(({ choices }) => choices.some(({ volume }) => volume === id))?.question;
+}
+
 /** Reports whether a lost volume has no backup to return to, because it is younger than the release of the recovery. */
 export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean {
   const wantedMs = view.single("backup")?.recovery?.atMs ?? Infinity;

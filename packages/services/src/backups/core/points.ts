@@ -236,11 +236,17 @@ const compareReach = (a: RestorePoint, b: RestorePoint): number =>
   a.reachMs - b.reachMs || b.anchor.atMs - a.anchor.atMs || 0;
 
 /** Returns the point that a restore or a recovery takes for some time. */
-export function findPoint(
+export const findPoint = (view: ServiceView, project: string, atMs = Infinity, isAvailable?: Availability) =>
+  findBest(view, { project, atMs, isAvailable }, (volume, point) => isUsable(view, volume, point));
+
+/** Returns the point with the newest data until some time, even if another volume has no backup that fits it. */
+export const findNewestPoint = (view: ServiceView, project: string, atMs: number) =>
+  findBest(view, { project, atMs }, () => true);
+
+function findBest(
   view: ServiceView,
-  project: string,
-  atMs = Infinity,
-  isAvailable?: Availability,
+  { project, atMs, isAvailable }: PointQuery,
+  accepts: (anchored: VolumeRecord, point: RestorePoint) => boolean,
 ): RestorePoint | undefined {
   const measureLimit = ({ atMs: ownMs, log }: Backup) => (log?.isOpen ? Number.MAX_SAFE_INTEGER : ownMs);
   const listUsable = (volume: VolumeRecord) =>
@@ -255,7 +261,7 @@ export function findPoint(
     const set = findRestoredSet(view, volume);
     const untilMs = set === undefined ? atMs : limitReplay(set, atMs, isAvailable);
     const point = buildPoint(view, volume, anchor, { project, atMs: untilMs, wantedMs: atMs, isAvailable });
-    if (point === undefined || !isUsable(view, volume, point)) continue;
+    if (point === undefined || !accepts(volume, point)) continue;
     if (best === undefined || compareReach(point, best) > 0) best = point;
   }
   return best;

@@ -5,7 +5,7 @@ import type { OperationRecord, VolumeRecord } from "@keelson/service-records/sch
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
-import { isDispensable, listRecoveryChoices } from "./holds.ts";
+import { findQuestion, isDispensable, listRecoveryChoices } from "./holds.ts";
 import { listMissingLabels } from "./labels.ts";
 import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
@@ -65,7 +65,7 @@ export function planRecovery(situation: Situation, volume: VolumeRecord): Operat
     };
   if (listServers(view).length === 0 || (heir !== undefined && view.get("volumes", heir)?.inventory === undefined))
     return { reason: "its machine is still starting", needs: "start" };
-  const choice = describeSurvivor(view, volume);
+  const choice = describeSurvivor(view, volume) ?? findQuestion(view, volume);
   if (choice !== undefined) return { reason: choice, needs: "operator" };
   if (listMissingLabels(situation).length > 0)
     return { reason: "its machine is about to get the labels of the lost one", needs: "start" };

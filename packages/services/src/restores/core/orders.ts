@@ -17,6 +17,7 @@ import { requireWantedTime } from "../../backups/core/shortfall.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
 import { findGroup, findUsersMachine, formatName, listPins, readVolumes } from "../../backups/core/usage.ts";
 import { listMembers } from "../../core/history.ts";
+import { selectReturningSecrets } from "./data-secrets.ts";
 import { describePlan } from "./plan-text.ts";
 
 type Request = OperationRecord["request"];
@@ -105,6 +106,9 @@ export function draftRestore(situation: Situation, project: string, request: Req
   const services = listAllServices(view, project, point.name);
   requireWantedTime(situation, choices, { atMs });
   const last = view.get("restore", project);
+  // The answer to a recovery's question is a part of that recovery, whose secrets return with the data.
+  const isAnswer = last?.question !== undefined && last.end === undefined;
+  const secrets = isAnswer ? selectReturningSecrets(view, point.release, choices) : undefined;
   return {
     id: createId(),
     project,
@@ -113,13 +117,14 @@ export function draftRestore(situation: Situation, project: string, request: Req
     createdMs: nowMs,
     phase: "preparing",
     atMs: point.atMs,
-    plan: describePlan(situation, point, { choices, scope: services, atMs }),
+    plan: describePlan(situation, point, { choices, scope: services, secrets: secrets && Object.keys(secrets), atMs }),
     release: point.name,
     // After a restore that has failed halfway, the volumes do not belong together.
     canUndo: last === undefined || !isHolding(last),
     choices,
     operations: [],
     services,
+    secrets,
   };
 }
 

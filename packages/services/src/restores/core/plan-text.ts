@@ -107,7 +107,7 @@ interface Scope {
   readonly choices: readonly Choice[];
   /** The services that the restore deploys or destroys, and the secrets that return to their earlier values. */
   readonly scope: readonly string[];
-  readonly secrets?: readonly string[];
+  readonly secrets?: readonly string[] | undefined;
   readonly atMs?: number | undefined;
 }
 

@@ -22,6 +22,7 @@ import { listPresentUsers, selectReturningSecrets } from "./data-secrets.ts";
 import { isClosedByUser } from "./destroyed.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
+import { describeQuestion } from "./question.ts";
 
 /**
  * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
@@ -144,6 +145,11 @@ function planReturn(
       returning.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
   );
   if (choices.length === 0) return undefined;
+  const question = describeQuestion(view, point, atMs);
+  const plan = describePlan(situation, point, { choices, scope: returning, secrets: Object.keys(secrets), atMs });
+  const ofClosed = closed.map(
+    (name) => `the service ${name} stays destroyed, because only a deploy opens its hosts and ports again`,
+  );
   return {
     id: createId(),
     project,
@@ -152,7 +158,8 @@ function planReturn(
     createdMs: nowMs,
     phase: "stopping",
     atMs: point.atMs,
-    plan: describePlan(situation, point, { choices, scope: returning, secrets: Object.keys(secrets), atMs }),
+    plan: question === undefined ? [...plan, ...ofClosed] : [`${project} waits until you have chosen a restore point`],
+    question,
     release: point.name,
     canUndo: false,
     choices,
