@@ -70,6 +70,7 @@ export {
 export { COLLECTIONS, type Collections, type RepairRecord, SINGLETONS, type Singletons } from "./core/schemas.ts";
 export {
   type ContainerFacts,
+  type CopiedList,
   type Failure,
   type HistoryEntry,
   type ImageConfig,

@@ -1,6 +1,6 @@
 // The releases of a project, and their deployments.
 import * as z from "zod";
-import { Failure, HistoryEntry, ImageConfig, RevisionRecord, Spec } from "./service.ts";
+import { CopiedList, Failure, HistoryEntry, ImageConfig, RevisionRecord, Spec } from "./service.ts";
 import { Runtime, Settings } from "./settings.ts";
 import { contentId, name, secretName } from "./syntax.ts";
 
@@ -53,6 +53,8 @@ export const SavedService = RevisionRecord.omit({ safeguards: true }).extend({
   isImageConfined: z.literal(true).optional(),
   entrypointWords: z.int().optional(),
   dependsOn: z.array(name).optional(),
+  /** The lists in `settings` that are only copies of inherited ones. See `Spec.amendments`. */
+  copied: z.array(CopiedList).optional(),
 });
 export type SavedService = z.infer<typeof SavedService>;
 

@@ -46,6 +46,13 @@ const Move = z.object({
 });
 export type Move = z.infer<typeof Move>;
 
+export const CopiedList = z.object({
+  host: z.string(),
+  prefix: z.string(),
+  kind: z.enum(["logins", "allowedClients"]),
+});
+export type CopiedList = z.infer<typeof CopiedList>;
+
 /** What the gate has noted about, or changed in, the settings that a user has asked for. The next deploy of the service ends that. */
 const Amendments = z.object({
   /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
@@ -63,9 +70,7 @@ const Amendments = z.object({
   /** The restricted paths of earlier code that other services have now. Their lists apply again when those go. */
   yielded: z.array(GuardedPlace).optional(),
   /** The lists that the gate has spelled out for paths that would otherwise inherit them from other services. */
-  copied: z
-    .array(z.object({ host: z.string(), prefix: z.string(), kind: z.enum(["logins", "allowedClients"]) }))
-    .optional(),
+  copied: z.array(CopiedList).optional(),
 });
 
 /** `port` is the machine's, as `[IP:]PORT/PROTOCOL`. `target` is the container's, such as `80-tcp`. */

@@ -1,19 +1,33 @@
 // Notes in a spec what the gate has changed, so that the command and the status can say so.
-import type { HostRule } from "@keelson/proxy/core";
-import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
+import { findGuard, type HostRule } from "@keelson/proxy/core";
+import {
+  type CopiedList,
+  SETTING_KEYS,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+} from "@keelson/service-records/schemas";
 import { admitsNobody } from "../traffic/core/access/access-lists.ts";
-import { formatPlace, isSamePlace } from "../traffic/core/host-settings.ts";
+import { buildRules, formatPlace, isSamePlace } from "../traffic/core/host-settings.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 
 export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], regained: [], hosts: [] };
 
+/** Returns each of some copied lists once, or undefined if there are none. */
+export function mergeCopies(
+  some: readonly CopiedList[] = [],
+  others: readonly CopiedList[] = [],
+): Amendments["copied"] {
+  const copies = new Map([...some, ...others].map((one) => [`${one.kind} ${formatPlace(one)}`, one]));
+  return copies.size === 0 ? undefined : [...copies.values()];
+}
+
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, moves, regained, hosts, yielded, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, moves, regained, hosts, yielded, copied } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
-  const copies = new Map([...copied, ...(reasons.copied ?? [])].map((one) => [`${one.kind} ${formatPlace(one)}`, one]));
   const amendments = {
     kept: [...new Set([...kept, ...(reasons.kept ?? [])])],
     closed: [...new Set([...closed, ...(reasons.closed ?? [])])],
@@ -22,9 +36,18 @@ export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amen
     regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
     yielded,
-    copied: copies.size === 0 ? undefined : [...copies.values()],
+    copied: mergeCopies(copied, reasons.copied),
   };
   return { ...spec, settings, amendments };
+}
+
+/** Returns the amendments of earlier settings in which some lists are only copies of inherited ones. */
+export function markCopies(settings: Settings, copied: Amendments["copied"] = []): Amendments | undefined {
+  if (copied.length === 0) return undefined;
+  const rules = buildRules("", settings);
+  const inForce = copied.filter(({ kind, ...place }) => findGuard(rules, place, kind) !== undefined);
+  const kept = inForce.map(({ kind, ...place }) => `${SETTING_KEYS[kind]}= for ${formatPlace(place)}`);
+  return { ...NO_AMENDMENTS, kept, copied };
 }
 
 /** Returns a spec whose code admits only some visitors at certain paths, whenever it answers there. */

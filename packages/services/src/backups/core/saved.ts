@@ -26,7 +26,9 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
   const { image, imageConfig, isImageConfined, entrypointWords, archives } =
     history.find((entry) => entry.revision === revision) ?? {};
   const hash = findHash(record, revision) ?? "";
-  const ofSettings = settingsHashes.getOrInsertComputed(spec, () => hashValue(settings));
+  const copied = spec.amendments?.copied;
+  // Without copies, a file keeps the name under which earlier versions have saved it.
+  const ofSettings = settingsHashes.getOrInsertComputed(spec, () => hashValue(copied ? [settings, copied] : settings));
   return {
     entry: {
       file: `${name}.${hashValue([hash, ofSettings, dependsOn])}`,
@@ -35,7 +37,18 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
       archives,
       contents: contentsOf(runtime),
     },
-    draft: { name, revision, runtime, settings, image, imageConfig, isImageConfined, entrypointWords, dependsOn },
+    draft: {
+      name,
+      revision,
+      runtime,
+      settings,
+      image,
+      imageConfig,
+      isImageConfined,
+      entrypointWords,
+      dependsOn,
+      copied,
+    },
     number: spec.release ?? 0,
   };
 }

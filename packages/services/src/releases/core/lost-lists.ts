@@ -1,12 +1,12 @@
 // Earlier code may have relied on a list of the service above it. A rollback brings that list back even without that service.
 import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { SETTING_KEYS, type Settings } from "@keelson/service-records/schemas";
+import type { Settings } from "@keelson/service-records/schemas";
 import { readOwn } from "../../core/catalog.ts";
 import type { PastRelease } from "../../core/history.ts";
 import type { Proposal } from "../../core/proposal.ts";
-import { NO_AMENDMENTS } from "../../gate/amendments.ts";
-import { buildRules, formatPlace, listWantedRules } from "../../traffic/core/host-settings.ts";
+import { markCopies } from "../../gate/amendments.ts";
+import { buildRules, listWantedRules } from "../../traffic/core/host-settings.ts";
 
 /** Gives the services of a rollback the lists that they have inherited in a release, and that no service provides now. */
 export function addLostLists(
@@ -31,9 +31,7 @@ export function addLostLists(
     const settings = copyLists(proposal.settings, rules, isLost);
     const source = deploys.findLast(({ deployment }) => Object.hasOwn(deployment?.services ?? {}, proposal.name));
     const asked = readOwn(source?.services ?? {}, proposal.name)?.settings ?? proposal.settings;
-    const copied = listCopies(asked, settings);
-    const kept = copied.map(({ kind, ...place }) => `${SETTING_KEYS[kind]}= for ${formatPlace(place)}`);
-    return { ...proposal, settings, amendments: copied.length === 0 ? undefined : { ...NO_AMENDMENTS, kept, copied } };
+    return { ...proposal, settings, amendments: markCopies(settings, listCopies(asked, settings)) };
   });
 }
 

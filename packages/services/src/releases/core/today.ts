@@ -17,7 +17,7 @@ import { listPrerequisites } from "../../core/dependencies.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { isMigration } from "../../core/revisions.ts";
-import { NO_AMENDMENTS } from "../../gate/amendments.ts";
+import { mergeCopies, NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { guardPlace, recallExposure } from "../../gate/exposure.ts";
 import { findLastExposure } from "../../gate/returning.ts";
@@ -122,8 +122,7 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
   const untried = lastRun ? wanted.settings.hosts.filter((one) => listEnclosing(settings.hosts, one).length === 0) : [];
   const closed = [...moves, ...untried].map((place) => claimHost(place).subject);
-  const copies = [...(amendments?.copied ?? []), ...(earlier.amendments?.copied ?? [])];
-  const copied = copies.length === 0 ? undefined : copies;
+  const copied = mergeCopies(amendments?.copied, earlier.amendments?.copied);
   const limits = [...(listYielded(earlier.settings, settings) ?? []), ...(lastRun ? listLimits(lastRun) : [])];
   const yielded = limits.length === 0 ? undefined : limits;
   const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;

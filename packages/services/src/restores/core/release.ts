@@ -16,7 +16,7 @@ import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
-import { describeAmendments } from "../../gate/amendments.ts";
+import { describeAmendments, markCopies } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
@@ -62,7 +62,8 @@ function propose(
   const order = { after, afterStart: after, reliesOnRestarts: true };
   const origin = keptServices.includes(name) ? draftRelease(view, project).release : view.get("saved", release);
   const code = findSavedCode(view, name, readOwn(origin?.services ?? {}, name)?.hash);
-  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, ...order }, all);
+  const amendments = markCopies(service.settings, service.copied);
+  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, amendments, ...order }, all);
 }
 
 /** Returns the id under which the history of a service knows the saved code, if it still does. */
