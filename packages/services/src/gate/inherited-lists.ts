@@ -1,7 +1,7 @@
 // A path can inherit its lists from another service. It gets copies of them before a change of that service lifts them.
 
 import { type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import { ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
+import { type CopiedList, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { admitBoth, admitsNobody, exceeds, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { addYielded, amendBoth } from "./amendments.ts";
@@ -120,24 +120,27 @@ export function keepInherited(name: string, spec: Spec, before: readonly HostRul
 
 /** A list that the gate has copied into a path must not hide a later restriction that the path would have inherited. */
 export function narrowCopies(next: NextState, before: Ingress): void {
-  for (const { name, wanted } of next.list()) {
-    const copies = wanted.amendments?.copied ?? [];
-    if (copies.length === 0) continue;
-    const after = listFinalRules(next.view, next.list());
-    const others = after.filter(({ service }) => service !== name);
-    const former = before.wanted.filter(({ service }) => service !== name);
-    const limits = new Map<string, Opening>();
-    for (const { kind, ...place } of copies) {
-      const inherited = resolveAccess(others, place);
-      const isOwn = findOwner(after, place)?.service === name;
-      const earlier = resolveAccess(former, place);
-      const isReopened = admitsNobody(earlier) && !admitsNobody(inherited);
-      const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
-      const own = { [kind]: resolveAccess(after, place)[kind] };
-      if (!isOwn || !isLater || !isWider(own, inherited, kind)) continue;
-      const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
-      limits.set(formatPlace(place), { service: name, place, limit });
-    }
-    if (limits.size > 0) next.put(closeOpenings(next, next.get(name), [...limits.values()], after));
-  }
+  const copies = next
+    .list()
+    .flatMap(({ name, wanted }) => wanted.amendments?.copied?.map((copy) => ({ name, copy })) ?? []);
+  if (copies.length === 0) return;
+  // A copy can inherit from another one, so the outer paths come first.
+  const rules = listFinalRules(next.view, next.list());
+  const measureDepth = (place: Place) => listEnclosing(rules, place).length;
+  copies.sort((a, b) => measureDepth(a.copy) - measureDepth(b.copy));
+  for (const { name, copy } of copies) narrowCopy(next, before, name, copy);
+}
+
+function narrowCopy(next: NextState, before: Ingress, name: string, { kind, ...place }: CopiedList): void {
+  const after = listFinalRules(next.view, next.list());
+  if (findOwner(after, place)?.service !== name) return;
+  const isOther = ({ service }: HostRule) => service !== name;
+  const inherited = resolveAccess(after.filter(isOther), place);
+  const earlier = resolveAccess(before.wanted.filter(isOther), place);
+  const isReopened = admitsNobody(earlier) && !admitsNobody(inherited);
+  const isLater = isWider(earlier, inherited, kind) || (isReopened && kind === "allowedClients");
+  const own = { [kind]: resolveAccess(after, place)[kind] };
+  if (!isLater || !isWider(own, inherited, kind)) return;
+  const opening = { service: name, place, limit: { [kind]: inherited[kind] } };
+  next.put(closeOpenings(next, next.get(name), [opening], after));
 }
