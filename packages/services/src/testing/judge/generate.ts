@@ -3,7 +3,7 @@ import { Prng } from "@keelson/testkit";
 import { hasData, isBroken, isJob } from "./file.ts";
 import { Project } from "./project.ts";
 import { type Command, parseCommand, type Service } from "./script.ts";
-import { writeDisasters, writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
+import { writeDisasters, writeNestedPaths, writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
 import { EXTRA_STEPS, type Step, THEMES, type Trait } from "./themes.ts";
 
 const PAUSES = ["300ms", "1s", "2s", "5s", "12s"];
@@ -233,6 +233,7 @@ function writeCommands(seed: number, rng: Prng): Command[] {
 
 /** Most seeds mix themes. A few tell the stories that are short enough. */
 function writeAny(seed: number, rng: Prng): Command[] {
+  if (rng.fork("paths").chance(0.04)) return writeNestedPaths(seed, rng);
   if (rng.chance(0.04)) return writeRenames(seed, rng);
   if (rng.chance(0.02)) return writeDisasters(seed, rng, { steps: 5 });
   if (rng.chance(0.004)) return writeRestoreCrashes(seed, rng);
@@ -243,12 +244,13 @@ function writeAny(seed: number, rng: Prng): Command[] {
 const WRITERS = {
   commands: writeAny,
   data: writeRenames,
+  paths: writeNestedPaths,
   restores: writeRestoreCrashes,
   disasters: (seed: number, rng: Prng) => writeDisasters(seed, rng, { steps: rng.between(3, 8) }),
   year: (seed: number, rng: Prng) => writeYear(seed, rng, 365),
 };
 
-/** The names are those of `npm run sim`. */
+/** Except for `paths`, the names are those of `npm run sim`. */
 export type Profile = keyof typeof WRITERS;
 
 export const isProfile = (name: string): name is Profile => Object.hasOwn(WRITERS, name);

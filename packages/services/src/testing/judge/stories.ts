@@ -57,6 +57,42 @@ export function writeRestoreCrashes(seed: number, rng: Prng): Command[] {
   return lines.map(parseCommand);
 }
 
+const LISTS = ["users=ann", "users=bob", "users=ann,bob", "users=ann,bob", ""];
+const ORIGINS = ["", "", "", "from=office", "from=office,vpn"];
+
+/**
+ * Two services below one another inherit the lists of a third. Each has its own pipeline, so the gate keeps copies of
+ * those lists, which must follow later restrictions through rollbacks and restores.
+ */
+export function writeNestedPaths(seed: number, rng: Prng): Command[] {
+  const [outer, inner] = rng.shuffle(["api", "front"]);
+  let version = 1;
+  let lists = "users=ann,bob";
+  const describeRoot = () => `web v${version} host=a.test ${lists}`;
+  const describeOuter = () => `${outer} v${version} host=a.test/api volume=rows`;
+  const describeInner = () => `${inner} v${version} host=a.test/api/admin`;
+  const deployAll = () => `deploy ${describeRoot()}; ${describeOuter()}; ${describeInner()}`;
+  const changeLists = () => {
+    lists = `${rng.pick(LISTS)} ${rng.pick(ORIGINS)}`;
+    return `deploy --only ${describeRoot()}`;
+  };
+  const steps = [
+    ...Array.from({ length: 6 }, () => changeLists),
+    deployAll,
+    () => `deploy --only ${describeOuter()}`,
+    () => `deploy --only ${describeInner()} ${rng.pick(["", "fails"])}`,
+    () => rng.pick(["rollback", `rollback ${outer}`, `rollback ${inner}`, "rollback web"]),
+    () => `scale ${inner} ${rng.below(2)}`,
+    () => `destroy ${rng.pick([outer, inner])}`,
+    () => "backup",
+    () => `restore --point=${rng.between(1, 3)}`,
+    () => "undo",
+  ];
+  const lines = [`cluster --backups --seed=${seed}`, deployAll(), "backup"];
+  for (version = 2; version < 12; version++) lines.push(rng.pick(steps)());
+  return lines.map(parseCommand);
+}
+
 const SHORT_WAITS = ["5s", "20s", "50s", "70s", "130s", "150s"];
 
 /**

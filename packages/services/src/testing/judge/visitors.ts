@@ -4,7 +4,7 @@ import { ADDRESSES, findAddress, listAdminPlaces, type Place, parsePlace, qualif
 import type { Service } from "./script.ts";
 
 export const HOSTS = ["a.test", "b.test"];
-const PREFIXES = ["", "/api", "/admin"];
+const PREFIXES = ["", "/api", "/admin", "/api/admin"];
 const USERS = ["ann", "bob", "nobody"];
 
 /** The service that has the visitor's path, and whether the visitor gets through to it. */
