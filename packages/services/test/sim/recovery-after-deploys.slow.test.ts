@@ -39,7 +39,8 @@ describe("a recovery of a project that was rearranged after its last backup", ()
     const images = listMembers(view, "shop").map(({ history, good }) => {
       return history.find(({ revision }) => revision === good?.revision)?.image;
     });
-    return { images, ...view.get("restore", "shop")?.end };
+    const served = listMembers(view, "shop").flatMap(({ wanted }) => wanted.settings.hosts);
+    return { images, hosts: served, ...view.get("restore", "shop")?.end };
   }
 
   it("creates a service again that was destroyed for a rename", async () => {
@@ -92,6 +93,15 @@ describe("a recovery of a project that was rearranged after its last backup", ()
       operator.deploy(later, { isPruning: true }),
     );
     expect(result).toMatchObject({ images: ["app:1", "db:1", "nginx:1"], isSuccess: true });
+  });
+
+  it("does not give a host to a version that was internal", async () => {
+    const ports = [{ port: 8080, isHttp: true }];
+    const result = await recoverAfter([db, { ...app, ports }], (operator) =>
+      operator.deploy([db, { ...newApp, ports, hosts }]),
+    );
+    expect(result).toMatchObject({ images: ["app:1", "db:1"], hosts: [], isSuccess: false });
+    expect(result.message).toContain("no service answers at shop.test until you deploy the project");
   });
 
   it("does not report success if the site is left without a service", async () => {

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose } from "../../testing/test-cluster.ts";
 import { buildRules } from "../../traffic/core/host-settings.ts";
-import { missesEarlierPaths, moveToHosts } from "./earlier-settings.ts";
+import { listUnknownPaths, moveToHosts } from "./earlier-settings.ts";
 
 type File = Partial<SimService>;
 
@@ -98,10 +98,17 @@ it.each<[string, File[], File[], boolean]>([
   ["a part of its host", [serve("a.test")], [serve("a.test/api")], false],
   ["a stripped path", [serve("a.test")], [serve("b.test/app"), strip("/app")], false],
   ["another path", [serve("a.test/v1")], [serve("a.test/api")], true],
-  ["one more path", [serve("a.test/v1")], [serve("a.test/v1", "a.test/v2")], false],
+  ["one more path", [serve("a.test/v1")], [serve("a.test/v1", "a.test/v2")], true],
   ["all of its host", [serve("a.test/api")], [serve("a.test", "a.test/api")], true],
+  ["a renamed private host", [serve("a.test"), protect("a.test")], [serve("b.test")], false],
+  [
+    "a public host beside its private one",
+    [serve("a.test"), protect("a.test")],
+    [serve("a.test", "b.test"), protect("a.test")],
+    true,
+  ],
   ["its first host", [], [serve("a.test")], true],
-])("knows whether earlier code still gets its paths at %s", (_, then, now, isMissed) => {
+])("knows whether earlier code gets unknown paths at %s", (_, then, now, isMissed) => {
   const earlier = readSettings(then);
-  expect(missesEarlierPaths(earlier, moveToHosts(earlier, readSettings(now), []))).toBe(isMissed);
+  expect(listUnknownPaths(earlier, moveToHosts(earlier, readSettings(now), [])).length > 0).toBe(isMissed);
 });

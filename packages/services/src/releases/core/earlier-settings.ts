@@ -1,5 +1,5 @@
 // Fits the settings of an earlier release to the hosts and paths that a service has now.
-import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
 import { resembles } from "../../traffic/core/access/similar-paths.ts";
 import { toWildcard } from "../../traffic/core/host-rules.ts";
@@ -71,16 +71,17 @@ export function listYielded(then: Settings, moved: Settings): Exposure["hosts"] 
 const hasOwnList = ({ logins = [], allowedClients = [] }: Settings, place: Place): boolean =>
   [...logins, ...allowedClients].some(({ scope }) => scope !== undefined && isSamePlace(scope, place));
 
-/**
- * Reports whether earlier code is not meant for the settings that it gets: they lead to none of the paths that it has
- * served, or to all of its pages although it has served only some.
- */
-export function missesEarlierPaths(then: Settings, moved: Settings): boolean {
+const isPublic = (rules: readonly HostRule[], place: Place): boolean =>
+  ACCESS_KINDS.every((kind) => findGuard(rules, place, kind) === undefined);
+
+/** Returns the hosts and paths that would lead to pages of earlier code to which none of its own has led. */
+export function listUnknownPaths(then: Settings, moved: Settings): Place[] {
   const earlier = readRules(then);
-  const present = listServing(readRules(moved));
-  const unknown = present.filter((rule) => revealsPages(earlier, rule));
-  if (unknown.some((rule) => findOwnPath([rule], rule) === "")) return true;
-  return unknown.length > 0 && unknown.length === present.length;
+  const present = readRules(moved);
+  // Pages that only some visitors could reach are unknown to the others.
+  const earlierPublic = earlier.filter((rule) => isPublic(earlier, rule));
+  const unknown = present.filter((rule) => revealsPages(isPublic(present, rule) ? earlierPublic : earlier, rule));
+  return unknown.map(({ host, prefix }) => ({ host, prefix }));
 }
 
 const keepApplicable = <Entry extends Scoped>(entries: readonly Entry[] = [], hosts: readonly Place[] = []) =>

@@ -18,8 +18,10 @@ import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments, markCopies } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
+import { listRevealing, withoutPlaces } from "../../releases/core/revealed-pages.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
+import { formatPlace, type Place } from "../../traffic/core/host-settings.ts";
 import { describeIdle, describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
@@ -79,11 +81,17 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   const { view, nowMs, findZone } = situation;
   const { id, project, services, remaining = services } = restore;
   const cause = describeCause(restore);
+  const revealed = new Map<string, Place[]>();
+  const adapt = (service: SavedService): Proposal => {
+    const earlier = { ...propose(view, restore, service, files.saved), cause };
+    const proposal = keepPlacement(earlier, files.present.get(service.name));
+    const places = listRevealing(view, service.settings, proposal);
+    if (places.length > 0) revealed.set(service.name, places);
+    // Nobody can be asked during a recovery, so these stay closed.
+    return restore.cause === "recovery" ? withoutPlaces(view, proposal, places) : proposal;
+  };
   // A service comes after all that it needs.
-  const together = files.saved
-    .map((service) => ({ ...propose(view, restore, service, files.saved), cause }))
-    .map((proposal) => keepPlacement(proposal, files.present.get(proposal.name)))
-    .sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
+  const together = files.saved.map(adapt).sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
   const limit = isDryRun ? Infinity : BATCH_MAX;
   const proposals = together.filter(({ name }) => remaining.includes(name)).slice(0, limit);
   const orphans = remaining.filter((name) => !together.some((one) => one.name === name)).slice(0, limit);
@@ -92,21 +100,22 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   // A volume that the release does not use stays on its machine, and the plan has said so.
   const forgetData = services.flatMap((name) => listStoredVolumes(view, name).map(({ path }) => path));
   const options = { command, together, orphans, forgetData, current: files.current, nowMs, findZone, isDryRun };
-  return { ...planRestore(view, proposals, { ...options, project }), left };
+  return { ...planRestore(view, proposals, { ...options, project }), left, revealed };
 }
 
 /** Returns the services as the release would leave them, and the hosts that it would cost. @throws ServiceError */
 function rehearse(situation: Situation, restore: ProjectRestore, files: ReleaseFiles) {
-  const { changes, displaced } = planBatch(situation, restore, files, true);
+  const { changes, displaced, revealed } = planBatch(situation, restore, files, true);
   const records = changes.map(({ record }) => record);
-  return { records, ...findLostHosts(situation.view, files.saved, records, displaced) };
+  return { records, revealed, ...findLostHosts(situation.view, files.saved, records, displaced) };
 }
 
-/** Nobody can be asked during a recovery. So it notes the hosts that it strands, and reports them when it ends. */
+/** Nobody can be asked during a recovery. So it notes the hosts that it strands or withholds, and reports them when it ends. */
 function noteLostHosts(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): ProjectRestore {
   if (restore.cause !== "recovery" || restore.lostHosts !== undefined) return restore;
-  const { places, stranded } = rehearse(situation, restore, files);
-  return { ...restore, lostHosts: stranded === undefined ? [] : [...places] };
+  const { places, stranded, revealed } = rehearse(situation, restore, files);
+  const withheld = [...revealed.values()].flat().map(formatPlace);
+  return { ...restore, lostHosts: [...withheld, ...(stranded === undefined ? [] : places)] };
 }
 
 /**
@@ -121,7 +130,7 @@ export function checkRelease(
   isForced = false,
 ): string[] {
   const { view } = situation;
-  const { records, places, stranded } = rehearse(situation, restore, files);
+  const { records, places, stranded, revealed } = rehearse(situation, restore, files);
   const loss = `no service would answer at ${places.join(", ")}`;
   if (stranded !== undefined && !isForced)
     throw new ServiceError(
@@ -134,9 +143,16 @@ export function checkRelease(
   const reopened = describeReopened(view, restore.project, records);
   if (reopened.length > 0 && !isForced)
     throw new ServiceError(`${reopened.join(". ")}. Add --force to accept that, or restore single volumes`);
+  const ofRevealed = Array.from(
+    revealed,
+    ([name, own]) =>
+      `the earlier version of ${name} would answer at ${own.map(formatPlace).join(", ")}, which it has never served`,
+  );
+  if (ofRevealed.length > 0 && !isForced)
+    throw new ServiceError(`${ofRevealed.join(". ")}. Add --force to accept that, or first deploy without those hosts`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
   const lostHosts = places.length === 0 ? [] : [loss];
-  const ofReturning = [...reopened, ...describeIdle(view, restore.project, records)];
+  const ofReturning = [...reopened, ...ofRevealed, ...describeIdle(view, restore.project, records)];
   return [...records.flatMap(describeAmendments), ...lostHosts, ...lostPorts, ...ofReturning, ...endedLogs];
 }
 

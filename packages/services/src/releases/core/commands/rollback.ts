@@ -17,9 +17,7 @@ import {
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
 import { awaitsPruning } from "../../../core/catalog.ts";
 import { sortForStart } from "../../../core/dependencies.ts";
-import { routesOf } from "../../../core/names.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
-import { findCode } from "../../../core/revisions.ts";
 import { describeAmendments } from "../../../gate/amendments.ts";
 import { findClaim, listClaims } from "../../../gate/claims.ts";
 import { listProxyPorts } from "../../../gate/exposure.ts";
@@ -28,11 +26,11 @@ import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack, listReplaced } from "../creation.ts";
-import { missesEarlierPaths } from "../earlier-settings.ts";
 import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
+import { listRevealing } from "../revealed-pages.ts";
 import { RollbackTargets, type Target } from "../rollback-target.ts";
 import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
 import { adaptToToday, describeEndOfLog } from "../today.ts";
@@ -116,19 +114,10 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 /** @throws ServiceError */
 function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isForced = false): Proposal {
   const adapted = adaptToToday(view, earlier, target.services);
-  if (isForced || !missesEarlierPaths(earlier.settings, adapted.settings) || isPublicAnyway(view, adapted))
-    return adapted;
+  if (isForced || listRevealing(view, earlier.settings, adapted).length === 0) return adapted;
   throw new ServiceError(
     `${earlier.name} did not serve its present hosts and paths in ${target.label}, and a rollback keeps those. Deploy the earlier files instead. If that version may serve them, add --force`,
   );
-}
-
-/** Reports whether earlier code serves the present paths already, or all of its pages through a listener. */
-function isPublicAnyway(view: ServiceView, { name, code, runtime, settings }: Proposal): boolean {
-  const record = view.listedService(name);
-  if (record !== undefined && findCode(record, record.good?.revision) === code) return true;
-  const http = routesOf(runtime).find(({ id }) => id === "h0")?.exposed;
-  return settings.listeners.some(({ target }) => target === http);
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {

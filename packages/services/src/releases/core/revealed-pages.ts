@@ -1,0 +1,32 @@
+// Earlier code gets today's hosts and paths. It may have pages that were only safe because no visitor could reach them.
+import type { ServiceView } from "@keelson/service-records/core";
+import { Settings } from "@keelson/service-records/schemas";
+import { routesOf } from "../../core/names.ts";
+import type { Proposal } from "../../core/proposal.ts";
+import { findCode } from "../../core/revisions.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../../traffic/core/host-settings.ts";
+import { listUnknownPaths, moveToHosts } from "./earlier-settings.ts";
+
+/** Returns the places at which `adapted` would show such pages. `then` are the settings that its code has had. */
+export function listRevealing(view: ServiceView, then: Settings, adapted: Proposal): Place[] {
+  return isPublicAnyway(view, adapted) ? [] : listUnknownPaths(then, adapted.settings);
+}
+
+/** Returns an earlier state without some of today's hosts and paths. */
+export function withoutPlaces(view: ServiceView, adapted: Proposal, places: readonly Place[]): Proposal {
+  if (places.length === 0) return adapted;
+  const { name, settings } = adapted;
+  const hosts = settings.hosts.filter((place) => !places.some((one) => isSamePlace(one, place)));
+  const others = listHostRules(view.listedServices()).filter(({ service }) => service !== name);
+  return { ...adapted, settings: Settings.parse(moveToHosts(settings, { ...settings, hosts }, others)) };
+}
+
+/** Reports whether earlier code serves the present paths already, or all of its pages through a listener. */
+function isPublicAnyway(view: ServiceView, { name, code, runtime, settings }: Proposal): boolean {
+  const record = view.listedService(name);
+  const serving = record && findCode(record, record.good?.revision);
+  if (serving !== undefined && serving === code) return true;
+  const http = routesOf(runtime).find(({ id }) => id === "h0")?.exposed;
+  return settings.listeners.some(({ target }) => target === http);
+}
