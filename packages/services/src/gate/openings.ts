@@ -24,6 +24,7 @@ import {
   isSamePlace,
   listWantedRules,
   type Place,
+  parseTarget,
 } from "../traffic/core/host-settings.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import { isLive, type NextState } from "./next-state.ts";
@@ -108,7 +109,8 @@ export function listOpenings(
     );
     // The lists in force include the wanted ones that are meant for their service.
     const coming = findOwner(before.inForce, place)?.service === service ? {} : requested;
-    const shared = [known, coming, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
+    const ofTarget = owner.redirect === undefined ? resolveRedirected(before.inForce, place) : {};
+    const shared = [known, coming, ofTarget, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
     const renamed = limitByRenamed(before.inForce, rules, own, place);
     const isOutdated = admitsNobody(renamed);
     const limit = isOutdated ? closeToAll(shared) : intersectAccess(renamed, shared);
@@ -127,6 +129,14 @@ export function listOpenings(
     openings.push({ service, place, limit: isStrict ? admitBoth(access, limit) : limit });
   }
   return openings;
+}
+
+/** A place that redirects admits only the visitors of its target. Returns their lists, or none for any other place. */
+function resolveRedirected(rules: readonly HostRule[], place: Place): Access {
+  const owner = findOwner(rules, place);
+  if (owner?.redirect === undefined) return {};
+  const { host, prefix } = parseTarget(owner.redirect.to);
+  return resolveAccess(rules, { host, prefix: prefix + place.prefix.slice(owner.prefix.length) });
 }
 
 /**

@@ -1,7 +1,7 @@
 // Stories about hosts with settings that the judge's files do not have: redirects, maintenance pages and other
 // projects.
 import { listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import { expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { setMaintenance } from "../../src/handlers/ingress.ts";
 import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
@@ -89,6 +89,36 @@ it("leads no host and no port of later code around the password of the code that
     "shop-web for ann",
   ]);
   expect(listListenerRules(sim.view.listedServices(), [])).toEqual([]);
+});
+
+describe("a redirect to a password", () => {
+  const toPrivate = (scope: typeof SHOP) => [{ scope, to: "https://www.test", status: 308 as const }];
+  const admin = define("admin", 1, { hosts: [WWW], logins: [ANN] });
+
+  it("leaves that password behind when its service is destroyed", async () => {
+    const { user, deploy, finish, visit } = await start();
+    const edge = define("edge", 1, { hosts: [ADMIN], redirects: toPrivate(ADMIN) });
+    await deploy(define("web", 1, { hosts: [SHOP] }), admin, edge);
+    await finish(user.call("destroyService", {}, "shop-edge"));
+    expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+  });
+
+  it("leaves that password behind when a rollback ends it", async () => {
+    const { deploy, rollBack, visit } = await start();
+    const settings = { hosts: [SHOP, WWW], logins: [{ ...ANN, scope: WWW }] };
+    await deploy(define("web", 1, settings));
+    await deploy(define("web", 2, { ...settings, redirects: toPrivate(SHOP) }));
+    await rollBack();
+    expect(visit("shop.test")).toBe("shop-web for ann");
+  });
+
+  it("returns with the code whose pages it has hidden", async () => {
+    const { deploy, rollBack, visit } = await start();
+    await deploy(define("web", 1, { hosts: [SHOP, ADMIN], redirects: toPrivate(ADMIN) }), admin);
+    await deploy(define("web", 2, { hosts: [SHOP] }), admin);
+    await rollBack();
+    expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "https://www.test"]);
+  });
 });
 
 it("brings a pruned service back with the redirects of its last hosts", async () => {

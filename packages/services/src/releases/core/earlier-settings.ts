@@ -3,7 +3,7 @@ import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, listEnclosing 
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
 import { resembles } from "../../traffic/core/access/similar-paths.ts";
 import { toWildcard } from "../../traffic/core/host-rules.ts";
-import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
+import { buildRules, isSamePlace, parseTarget } from "../../traffic/core/host-settings.ts";
 import { findOwnPath, findServing, findStripped, isBelow, listServing, revealsPages } from "./own-paths.ts";
 
 type Place = Settings["hosts"][number];
@@ -20,6 +20,7 @@ const listServed = (settings: Settings): Place[] =>
 export function moveToHosts(then: Settings, now: Settings, taken: readonly HostRule[]): Settings {
   const redirects = moveRedirects(then, now, taken);
   const routed = { ...then, hosts: now.hosts, redirects, stripPrefixes: moveStripping(then, now, now.hosts) };
+  const hiding = listHidingRedirects(then, routed, taken);
   const isRedirected = (place: Place) =>
     !isIn(now.hosts, place) && listEnclosing(readRules(routed), place)[0]?.redirect !== undefined;
   const isFree = ({ scope }: Scoped) => scope === undefined || !(isIn(taken, scope) || isRedirected(scope));
@@ -27,9 +28,10 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
   const logins = [...moveList(then, routed, then.logins, now.logins), ...inherited.logins].filter(isFree);
   const ownClients = moveList(then, routed, then.allowedClients, now.allowedClients);
   const allowedClients = [...ownClients, ...inherited.allowedClients].filter(isFree);
-  // A path that had its own list gets its `Host=` back, or the old code behind it would be open.
+  // A path that had its own list or redirect gets its `Host=` back, or the old code behind it would be open.
   const hosts = [...now.hosts];
-  for (const { scope } of [...logins, ...allowedClients]) if (scope && !isIn(hosts, scope)) hosts.push(scope);
+  for (const { scope } of [...logins, ...allowedClients, ...hiding])
+    if (scope && !isIn(hosts, scope)) hosts.push(scope);
   const withoutLogin = [
     ...(then.withoutLogin ?? []).filter((place) => isIn(hosts, place)),
     // If the earlier release had no password here, it would not have asked for one either.
@@ -38,12 +40,23 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
   return {
     ...routed,
     hosts,
+    redirects: unlessEmpty([...(redirects ?? []), ...hiding]),
     certificate: now.certificate,
     logins: unlessEmpty(logins),
     allowedClients: unlessEmpty(allowedClients),
     withoutLogin: (then.withoutLogin ?? now.withoutLogin) && withoutLogin,
     stripPrefixes: moveStripping(then, now, hosts),
   };
+}
+
+/** Returns the earlier redirects that have led from a path to a list, if the code would serve that path now. */
+function listHidingRedirects(then: Settings, routed: Settings, taken: readonly HostRule[]) {
+  const earlier = [...readRules(then), ...taken];
+  const present = readRules(routed);
+  return (then.redirects ?? []).filter(({ scope, to }) => {
+    if (scope === undefined || isIn(routed.hosts, scope) || isIn(taken, scope)) return false;
+    return findServing(present, scope) !== undefined && !isPublic(earlier, parseTarget(to));
+  });
 }
 
 /** Reports whether earlier code had a password of its own, or has inherited one at a place. */
@@ -109,11 +122,6 @@ function moveRedirects(then: Settings, now: Settings, others: readonly HostRule[
     return findServing(readRules(then), target) === undefined || findServing(readRules(merged), target) !== undefined;
   };
   return unlessEmpty([...earlier.filter(hasTarget), ...recent]);
-}
-
-function parseTarget(to: string): Place {
-  const url = URL.parse(to);
-  return { host: url?.hostname ?? to, prefix: url?.pathname.replace(/\/$/, "") ?? "" };
 }
 
 /** A new path loses the prefixes that it lost on an earlier host. If no earlier host had it, it stays as it is now. */

@@ -24,6 +24,13 @@ const ENTRIES_MAX = 1_000;
 
 export const isSamePlace = (a: Place, b: Place): boolean => a.host === b.host && a.prefix === b.prefix;
 
+/** Returns the place that a `Redirect=` names. */
+export function parseTarget(to: string): Place {
+  const url = URL.parse(to);
+  if (url === null) return { host: to, prefix: "" };
+  return { host: url.hostname, prefix: url.pathname.replace(/\/$/, "") };
+}
+
 /** Reports whether one of two rules that enclose the same place is nearer to it. */
 export const isDeeper = (inner: Place | undefined, outer: Place | undefined): boolean =>
   inner !== undefined && outer !== undefined && listEnclosing([inner], outer).length === 0;
