@@ -17,6 +17,7 @@ import { attachHooks, describeCompose, prepareJob, takeDependencies } from "./li
 import { memoize } from "./memoize.ts";
 import { checkPostgresMount } from "./postgres-mount.ts";
 import { readUnitSpecs } from "./read-units.ts";
+import { findSpec } from "./select-services.ts";
 import { takeServiceKeys } from "./service-keys.ts";
 import { type Lender, shareImageVolumes } from "./shared-volumes.ts";
 import type { ServiceSpec } from "./spec.ts";
@@ -32,6 +33,8 @@ export interface ReadOptions
   readonly existing: readonly (ImagesOptions["existing"][number] & Pick<ServiceEntity, "givenAdvice">)[];
   /** The services of a Compose project. */
   readonly composeSpecs?: readonly ServiceSpec[];
+  /** `--service`. */
+  readonly only?: readonly string[] | undefined;
   /** A dry run also shows the advice that earlier deploys have given. */
   readonly isDryRun?: boolean;
 }
@@ -69,7 +72,9 @@ export async function readDefinitions(
     const keys = takeServiceKeys(spec);
     return { spec, keys, name: nameOf(spec, keys) };
   });
-  const images = new Images({ ...options, isOnlyFile: specs.length === 1, signal: host.signal });
+  const [first, second] = options.only ?? [];
+  const named = first !== undefined && second === undefined ? findSpec(specs, first) : undefined;
+  const images = new Images({ ...options, isOnlyFile: specs.length === 1, named, signal: host.signal });
   const batch: Batch = {
     services: new Set([...options.existing, ...heads].map(({ name }) => name)),
     pin: memoize(async (service) => {

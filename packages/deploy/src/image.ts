@@ -29,6 +29,8 @@ export interface ImagesOptions {
   /** `--build`. */
   readonly isBuilding?: boolean;
   readonly isOnlyFile: boolean;
+  /** The service that `--service` has named, if it is the only one. Its migration may have the same image. */
+  readonly named?: ServiceSpec | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -95,8 +97,10 @@ export class Images {
   }
 
   #isOverridden(name: string): boolean {
-    const { image: override, isOnlyFile } = this.#options;
-    return override !== undefined && (isOnlyFile || repositoryOf(name) === repositoryOf(override));
+    const { image: override, isOnlyFile, named } = this.#options;
+    if (override === undefined) return false;
+    const isOfNamed = named !== undefined && name === findImageName(named);
+    return isOnlyFile || isOfNamed || repositoryOf(name) === repositoryOf(override);
   }
 
   /** Edits `Image=` of a file, and returns it. */

@@ -1,6 +1,6 @@
 import { loadProject } from "@keelson/compose";
 import { expect, it } from "vitest";
-import { readComposeSpecs, selectServices } from "./index.ts";
+import { readComposeSpecs, readDefinitions, selectServices } from "./index.ts";
 
 const TEXT = `services:
   web: {image: web, depends_on: [db], pre_start: [command: migrate, command: seed]}
@@ -26,6 +26,38 @@ it("deploys the pre_start hooks of a service with it, and leaves its running dep
 it("deploys only the hooks of the services that a one-off command starts", async () => {
   expect(await select({ isOneOff: true })).toEqual(["web"]);
   expect(await select({ isOneOff: true, stopped: "db" })).toEqual(["web", "db", "db-pre-start-1"]);
+});
+
+const MIGRATING = `services:
+  db: {image: db}
+  migrate: {image: web, depends_on: [db]}
+  report: {image: web, x-fleet: {Schedule: "@daily"}}
+  web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}
+  worker: {image: web, depends_on: [web, report]}`;
+
+it("deploys the migration that a service needs, but not for a one-off command", async () => {
+  const specs = await readSpecs(MIGRATING);
+  const existing = specs.map(({ stem }) => ({ name: `shop-${stem}` }));
+  const listChosen = (name: string, isOneOff = false) =>
+    selectServices(specs, [name], existing, { isOneOff }).map(({ stem }) => stem);
+  expect(listChosen("web")).toEqual(["migrate", "web"]);
+  expect(listChosen("worker")).toEqual(["migrate", "worker"]);
+  expect(listChosen("web", true)).toEqual(["web"]);
+});
+
+it("gives the image of --image to the named service and its migration, whatever its repository", async () => {
+  const host = {
+    readFile: async () => undefined,
+    quadletFiles: async () => [],
+    warn: () => {},
+    signal: new AbortController().signal,
+  };
+  const only = ["web"];
+  const composeSpecs = selectServices(await readSpecs(MIGRATING), only, []);
+  const options = { composeSpecs, only, existing: [], image: "localhost/other:2", isResolving: false };
+  const { definitions } = await readDefinitions(host, [], options);
+  const replaced = definitions.filter(({ image }) => image === options.image);
+  expect(replaced.map(({ name }) => name)).toEqual(["shop-migrate", "shop-web"]);
 });
 
 const SITE = `services:

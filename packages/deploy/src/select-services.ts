@@ -8,9 +8,29 @@ import type { ServiceSpec } from "./spec.ts";
 const nameInCluster = (spec: ServiceSpec): string =>
   serviceName(spec.values(FLEET_SECTION, "Project").at(-1)?.value ?? "", spec.stem);
 
+export const findSpec = (specs: readonly ServiceSpec[], name: string): ServiceSpec | undefined =>
+  specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
+
+const listDependencies = (specs: readonly ServiceSpec[], spec: ServiceSpec): ServiceSpec[] =>
+  spec.values("Unit", "After").flatMap(({ value }) => findSpec(specs, value.replace(/\.service$/, "")) ?? []);
+
+const isMigration = (spec: ServiceSpec): boolean =>
+  spec.values("Service", "Type").at(-1)?.value === "oneshot" && spec.values(FLEET_SECTION, "Schedule").length === 0;
+
+/** Returns the migrations that some services need, directly or through others. A hook runs only with its own service. */
+function listMigrations(specs: readonly ServiceSpec[], named: Iterable<ServiceSpec>): ServiceSpec[] {
+  const needed = new Set(named);
+  for (const spec of needed) {
+    for (const other of listDependencies(specs, spec)) needed.add(other);
+  }
+  const hooks = specs.flatMap(({ extras }) => extras.hookJobs);
+  return [...needed].filter((spec) => isMigration(spec) && !hooks.includes(spec.stem));
+}
+
 /**
- * Returns some services of a project with the jobs of their hooks, and the dependencies that the cluster does not have yet or has stopped. Running ones
- * stay as they are. With `isOneOff` the named services only lend their containers to a command, so their hooks count as dependencies.
+ * Returns some services of a project with their migrations, the jobs of their hooks, and the dependencies that the cluster
+ * does not have yet or has stopped. Running ones stay as they are. With `isOneOff` the named services only lend their
+ * containers to a command, so their migrations and hooks count as ordinary dependencies.
  *
  * @throws DeployError
  */
@@ -20,22 +40,21 @@ export function selectServices(
   existing: readonly (DeployedLists & { readonly stopped?: object })[],
   { isOneOff = false } = {},
 ): ServiceSpec[] {
-  const find = (name: string) => specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
   const named = new Set(
     names.map((name) => {
-      const spec = find(name);
+      const spec = findSpec(specs, name);
       if (spec !== undefined) return spec;
       throw new DeployError(`there is no service ${name}: choose from ${specs.map(({ stem }) => stem).join(", ")}`);
     }),
   );
-  const chosen = new Set(named);
+  const migrations = isOneOff ? [] : listMigrations(specs, named);
+  const chosen = new Set([...named, ...migrations]);
   for (const spec of chosen) {
     const hookJobs = isOneOff && named.has(spec) ? [] : spec.extras.hookJobs;
     for (const job of specs.filter(({ stem }) => hookJobs.includes(stem))) chosen.add(job);
-    for (const { value } of spec.values("Unit", "After")) {
-      const other = find(value.replace(/\.service$/, ""));
-      if (other !== undefined && !existing.some(({ name, stopped }) => name === nameInCluster(other) && !stopped))
-        chosen.add(other);
+    for (const other of listDependencies(specs, spec)) {
+      const isRunning = existing.some(({ name, stopped }) => name === nameInCluster(other) && !stopped);
+      if (!isRunning) chosen.add(other);
     }
   }
   const selected = specs.filter((spec) => chosen.has(spec));
