@@ -4,6 +4,7 @@ import { Settings } from "@keelson/service-records/schemas";
 import { routesOf } from "../../core/names.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
+import { findLastExposure } from "../../gate/returning.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../../traffic/core/host-settings.ts";
 import { listUnknownPaths, moveToHosts } from "./earlier-settings.ts";
@@ -28,5 +29,7 @@ function isPublicAnyway(view: ServiceView, { name, code, runtime, settings }: Pr
   const serving = record && findCode(record, record.good?.revision);
   if (serving !== undefined && serving === code) return true;
   const http = routesOf(runtime).find(({ id }) => id === "h0")?.exposed;
-  return settings.listeners.some(({ target }) => target === http);
+  // The gate closes the earlier ports that a deploy has closed since.
+  const open = findLastExposure(view, { name, runtime }, [])?.ports ?? [];
+  return settings.listeners.some(({ port, target }) => target === http && open.includes(port));
 }
