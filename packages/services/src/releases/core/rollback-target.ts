@@ -11,6 +11,7 @@ import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration }
 import { explainMisfit } from "../../gate/fit.ts";
 import { addLostLists } from "./lost-lists.ts";
 import { isPending } from "./pending-migrations.ts";
+import type { Peers } from "./revealed-pages.ts";
 import { hashWithoutSecrets } from "./spec.ts";
 import { explainIrreversible } from "./undo.ts";
 
@@ -26,6 +27,8 @@ export interface Target {
   readonly label: string;
   /** The services as they were then. */
   readonly services: readonly Proposal[];
+  /** All services of that release, including those that do not return. */
+  readonly peers: Peers;
   /** The services that the project has gained since. */
   readonly added: readonly string[];
   /** The later migrations whose deploy is still under way. */
@@ -85,6 +88,7 @@ export class RollbackTargets {
       number,
       label,
       services: addLostLists(this.#view, services, this.#releases, number),
+      peers: this.#listPeers(number),
       added,
       pending,
       warnings,
@@ -114,10 +118,17 @@ export class RollbackTargets {
       number: state.revision,
       label,
       services,
+      peers: this.#listPeers(state.number),
       added: [],
       pending: [],
       warnings,
     };
+  }
+
+  #listPeers(number: number): Peers {
+    const release = this.#releases.find((one) => one.number === number);
+    const states = Object.entries(release?.services ?? {});
+    return states.flatMap(([name, { settings }]) => (settings === undefined ? [] : { name, settings }));
   }
 
   /**

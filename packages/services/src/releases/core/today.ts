@@ -27,10 +27,8 @@ import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findPruned, listReplaced } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
 import { findPutAside } from "./fallback.ts";
+import type { Peers } from "./revealed-pages.ts";
 import { hashUnitFile } from "./spec.ts";
-
-/** The services of the release to which a project returns. */
-type Peers = readonly Pick<Proposal, "name" | "settings">[];
 
 /** Returns an earlier state of a service with today's secrets, replicas, host names and ports. @throws ServiceError */
 export function adaptToToday(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {

@@ -18,10 +18,10 @@ import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments, markCopies } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
-import { listRevealing, withoutPlaces } from "../../releases/core/revealed-pages.ts";
+import { listRevealing, listUncovered, withoutPlaces } from "../../releases/core/revealed-pages.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
-import { formatPlace, type Place } from "../../traffic/core/host-settings.ts";
+import { formatPlace, listWantedRules } from "../../traffic/core/host-settings.ts";
 import { describeIdle, describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
@@ -81,17 +81,17 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   const { view, nowMs, findZone } = situation;
   const { id, project, services, remaining = services } = restore;
   const cause = describeCause(restore);
-  const revealed = new Map<string, Place[]>();
-  const adapt = (service: SavedService): Proposal => {
+  const adapted = files.saved.map((service) => {
     const earlier = { ...propose(view, restore, service, files.saved), cause };
     const proposal = keepPlacement(earlier, files.present.get(service.name));
-    const places = listRevealing(view, service.settings, proposal);
-    if (places.length > 0) revealed.set(service.name, places);
-    // Nobody can be asked during a recovery, so these stay closed.
-    return restore.cause === "recovery" ? withoutPlaces(view, proposal, places) : proposal;
-  };
+    return { proposal, revealed: listRevealing(view, service.settings, proposal) };
+  });
+  // Nobody can be asked during a recovery, so the paths that would reveal pages stay closed.
+  const together = adapted.map(({ proposal, revealed }) =>
+    restore.cause === "recovery" ? withoutPlaces(view, proposal, revealed) : proposal,
+  );
   // A service comes after all that it needs.
-  const together = files.saved.map(adapt).sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
+  together.sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
   const limit = isDryRun ? Infinity : BATCH_MAX;
   const proposals = together.filter(({ name }) => remaining.includes(name)).slice(0, limit);
   const orphans = remaining.filter((name) => !together.some((one) => one.name === name)).slice(0, limit);
@@ -100,21 +100,21 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   // A volume that the release does not use stays on its machine, and the plan has said so.
   const forgetData = services.flatMap((name) => listStoredVolumes(view, name).map(({ path }) => path));
   const options = { command, together, orphans, forgetData, current: files.current, nowMs, findZone, isDryRun };
-  return { ...planRestore(view, proposals, { ...options, project }), left, revealed };
+  return { ...planRestore(view, proposals, { ...options, project }), left, adapted };
 }
 
 /** Returns the services as the release would leave them, and the hosts that it would cost. @throws ServiceError */
 function rehearse(situation: Situation, restore: ProjectRestore, files: ReleaseFiles) {
-  const { changes, displaced, revealed } = planBatch(situation, restore, files, true);
+  const { changes, displaced, adapted } = planBatch(situation, restore, files, true);
   const records = changes.map(({ record }) => record);
-  return { records, revealed, ...findLostHosts(situation.view, files.saved, records, displaced) };
+  return { records, adapted, ...findLostHosts(situation.view, files.saved, records, displaced) };
 }
 
 /** Nobody can be asked during a recovery. So it notes the hosts that it strands or withholds, and reports them when it ends. */
 function noteLostHosts(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): ProjectRestore {
   if (restore.cause !== "recovery" || restore.lostHosts !== undefined) return restore;
-  const { places, stranded, revealed } = rehearse(situation, restore, files);
-  const withheld = [...revealed.values()].flat().map(formatPlace);
+  const { places, stranded, adapted } = rehearse(situation, restore, files);
+  const withheld = adapted.flatMap(({ revealed }) => revealed.map(formatPlace));
   return { ...restore, lostHosts: [...withheld, ...(stranded === undefined ? [] : places)] };
 }
 
@@ -130,7 +130,7 @@ export function checkRelease(
   isForced = false,
 ): string[] {
   const { view } = situation;
-  const { records, places, stranded, revealed } = rehearse(situation, restore, files);
+  const { records, places, stranded, adapted } = rehearse(situation, restore, files);
   const loss = `no service would answer at ${places.join(", ")}`;
   if (stranded !== undefined && !isForced)
     throw new ServiceError(
@@ -143,11 +143,12 @@ export function checkRelease(
   const reopened = describeReopened(view, restore.project, records);
   if (reopened.length > 0 && !isForced)
     throw new ServiceError(`${reopened.join(". ")}. Add --force to accept that, or restore single volumes`);
-  const ofRevealed = Array.from(
-    revealed,
-    ([name, own]) =>
-      `the earlier version of ${name} would answer at ${own.map(formatPlace).join(", ")}, which it has never served`,
-  );
+  const rules = listWantedRules([...untouched, ...records]);
+  const ofRevealed = adapted.flatMap(({ proposal, revealed }) => {
+    const unknown = [...revealed, ...listUncovered(view, files.saved, proposal, rules)].map(formatPlace);
+    const text = `the earlier version of ${proposal.name} would answer at ${unknown.join(", ")}, which it has never served`;
+    return unknown.length === 0 ? [] : text;
+  });
   if (ofRevealed.length > 0 && !isForced)
     throw new ServiceError(`${ofRevealed.join(". ")}. Add --force to accept that, or first deploy without those hosts`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));

@@ -23,6 +23,7 @@ import { findClaim, listClaims } from "../../../gate/claims.ts";
 import { listProxyPorts } from "../../../gate/exposure.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
+import { buildRules, formatPlace, listWantedRules } from "../../../traffic/core/host-settings.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack, listReplaced } from "../creation.ts";
@@ -30,7 +31,7 @@ import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
-import { listRevealing } from "../revealed-pages.ts";
+import { listRevealing, listUncovered } from "../revealed-pages.ts";
 import { RollbackTargets, type Target } from "../rollback-target.ts";
 import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
 import { adaptToToday, describeEndOfLog } from "../today.ts";
@@ -78,7 +79,8 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const together = target.services.map((earlier) => ({ ...adaptOrRefuse(view, earlier, target, isForced), cause }));
   const left = sortForStart(view, together).filter(({ name }) => !done.includes(name));
   const proposals = left.slice(0, TRANSACTION_SERVICES_MAX);
-  const hasMore = left.length > proposals.length;
+  const later = left.slice(proposals.length);
+  const hasMore = later.length > 0;
 
   const next = new NextState(view, "command", { ...options, together, orphans, isPruning: true });
   // After a restore that has failed halfway, nobody knows which code fits the data.
@@ -92,6 +94,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 
   for (const earlier of target.services) checkHandedBack(next, earlier, orphans);
   for (const earlier of isForced ? [] : target.services) checkWayIn(next, earlier);
+  if (!isForced) checkUncovered(next, target, proposals, later);
 
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
@@ -107,7 +110,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
   const isUseless = !hasMore && done.length === 0 && !hasChanged;
   if (isUseless && options.number === undefined) throw refuseUseless(cause, target, warnings);
-  const changed = [...next.proposals.values(), ...left.slice(proposals.length)];
+  const changed = [...next.proposals.values(), ...later];
   return { ...plan, warnings, number: target.number, hasMore, changed, orphans };
 }
 
@@ -118,6 +121,19 @@ function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isF
   throw new ServiceError(
     `${earlier.name} did not serve its present hosts and paths in ${target.label}, and a rollback keeps those. Deploy the earlier files instead. If that version may serve them, add --force`,
   );
+}
+
+/** `later` are the services of the command's further transactions. @throws ServiceError */
+function checkUncovered(next: NextState, { peers, label }: Target, proposals: Proposal[], later: Proposal[]): void {
+  const coming = later.flatMap(({ name, settings }) => buildRules(name, settings));
+  const rules = [...coming, ...listWantedRules(next.list())];
+  for (const proposal of [...proposals, ...later]) {
+    const places = listUncovered(next.view, peers, proposal, rules).map(formatPlace);
+    if (places.length > 0)
+      throw new ServiceError(
+        `${proposal.name} did not serve ${places.join(", ")} in ${label}, because another service did. Deploy the earlier files instead. If that version may serve all of its present paths, add --force`,
+      );
+  }
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
