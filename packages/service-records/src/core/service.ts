@@ -63,7 +63,7 @@ const Amendments = z.object({
   lost: z.array(z.string()),
   /** What its deploy takes from other services. It returns there if the deploy fails. */
   moves: z.array(Move).optional(),
-  /** The hosts and ports that it has got back, because the service that was to take them has failed. */
+  /** The hosts and ports that it still has, because the deploy that was to move or close them has failed. */
   regained: z.array(z.string()),
   /** The entries of `hosts` that the gate has added. Another service may take them. */
   hosts: z.array(z.object({ host: z.string(), prefix: z.string() })),

@@ -13,7 +13,7 @@ import { listStoredReleases, readOwn } from "../core/catalog.ts";
 import { listExposedSpecs } from "../core/progress.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
-import { namePort } from "../traffic/core/moves.ts";
+import { nameHost, namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { checkNotCutOff, checkUntriedPruning } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
@@ -23,7 +23,7 @@ import { keepNetworksInternal } from "./internal-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
-import { describeWiderNetwork, findHiddenTarget, listTargets } from "./open-ports.ts";
+import { describeWiderNetwork, findHiddenTarget, listOpenPorts, listTargets } from "./open-ports.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -59,9 +59,23 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
+    if (before !== undefined) noteFailedClosing(next, before);
     if (next.author === "command" && before !== undefined) checkTargets(next.view, before, next.get(name));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
+}
+
+/** A revert keeps the hosts and ports that its deploy was to close, since visitors may have no other way in. */
+function noteFailedClosing(next: NextState, before: ServiceRecord): void {
+  const after = next.get(before.name);
+  if (!after.isReverted || before.isReverted || before.isRolledBack) return;
+  const listWays = (spec: Spec) => [
+    ...spec.settings.hosts.map(nameHost),
+    ...listOpenPorts(next.view, before.name, spec).map(({ port }) => `port ${port}`),
+  ];
+  const asked = listWays(before.wanted);
+  const regained = listWays(after.wanted).filter((way) => !asked.includes(way));
+  if (regained.length > 0) next.put(amendBoth(after, (spec) => amend(spec, spec.settings, { regained })));
 }
 
 /**

@@ -86,7 +86,9 @@ export function describeAmendments({ name, wanted, lastRun }: ServiceRecord): st
     notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because ${cause}`);
   const retained = regained.filter((subject) => !closed.includes(subject));
   if (retained.length > 0)
-    notes.push(`${name} still has ${retained.join(" and ")}, because the deploy that was to move it has not succeeded`);
+    notes.push(
+      `${name} still has ${retained.join(" and ")}, because the deploy that would have changed that has not succeeded`,
+    );
   return notes;
 }
 
