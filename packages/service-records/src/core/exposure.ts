@@ -13,6 +13,10 @@ const Exposure = Settings.pick({ allowFrom: true, networks: true, redirects: tru
   maintenance: Maintenance.optional(),
   /** Missing if they are unknown. */
   published: z.array(PublishedPort).optional(),
+  /** The time of the last release that has listed the service. A destroyed project keeps no releases. */
+  releaseMs: z.number().optional(),
+  /** Set if `fleetctl destroy` has removed the service, so no deploy has put another one in its place. */
+  isDestroyed: z.literal(true).optional(),
 });
 export type Exposure = z.infer<typeof Exposure>;
 

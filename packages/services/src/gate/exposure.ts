@@ -3,12 +3,13 @@
 import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import { replicaInfo, type ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { listStoredReleases } from "../core/catalog.ts";
 import { routesOf } from "../core/names.ts";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
 import { instancesOf } from "../core/units.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
-import type { Difference, NextState } from "./next-state.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /** The number of services whose exposure a project remembers. */
 const REMEMBERED_MAX = 100;
@@ -105,12 +106,20 @@ export function rememberExposure(next: NextState): void {
   for (const [project, own] of Map.groupBy(records, ({ wanted }) => wanted.runtime.project)) {
     const stored = view.get("exposure", project)?.services ?? [];
     const others = stored.filter(({ service }) => !own.some(({ name }) => name === service));
-    const services = [...others, ...own.map((record) => readExposure(view, record, rules))].slice(-REMEMBERED_MAX);
+    const added = own.map((record) => ({ ...readExposure(view, record, rules), ...describeEnd(next, record) }));
+    const services = [...others, ...added].slice(-REMEMBERED_MAX);
     next.add({
       conditions: [view.unchanged("exposure", project)],
       writes: [view.put("exposure", project, { services })],
     });
   }
+}
+
+function describeEnd(next: NextState, { name, wanted }: ServiceRecord): Pick<Exposure, "releaseMs" | "isDestroyed"> {
+  const releases = listStoredReleases(next.view, wanted.runtime.project);
+  const last = releases.findLast(({ services }) => Object.hasOwn(services, name));
+  const isDestroyed = !isLive(next.find(name)) && !next.pruned.has(name);
+  return { releaseMs: last?.createdMs, isDestroyed: isDestroyed || undefined };
 }
 
 function losesExposure({ before, after }: Difference): boolean {

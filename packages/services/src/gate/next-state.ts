@@ -47,6 +47,8 @@ export class NextState {
   readonly proposals = new Map<string, Proposal>();
   /** What a failed move returns to a service, such as `port 8000`. */
   readonly reinstated = new Set<string>();
+  /** The services that `prune` has destroyed. */
+  readonly pruned = new Set<string>();
   readonly #services = new Map<string, ServiceRecord | undefined>();
   readonly #deployments = new Map<string, DeploymentRecord>();
   readonly #conditions = new Map<string, Condition>();
@@ -121,6 +123,7 @@ export class NextState {
   /** Destroys a service, and keeps its history so that a rollback can bring it back. */
   prune(name: string): void {
     this.add({ writes: [this.view.put("pruned", name, this.get(name))] });
+    this.pruned.add(name);
     this.destroy(name);
   }
 

@@ -28,7 +28,7 @@ import {
 } from "../traffic/core/host-settings.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import { isLive, type NextState } from "./next-state.ts";
-import { listSuccessors } from "./returning.ts";
+import { listDestroyedSince, listSuccessors } from "./returning.ts";
 
 /** The rules of the ingress: those that it has now, and those that it will have when all deploys have succeeded. */
 export interface Ingress {
@@ -88,7 +88,9 @@ export function listOpenings(
   const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
   const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
   const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule)]));
-  const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
+  const formerPlaces = [...former].flatMap(([{ host }, earlier]) =>
+    earlier.flat().map(({ prefix }) => ({ host, prefix })),
+  );
   const places = listPlaces([...rules, ...before.inForce, ...before.wanted, ...formerPlaces]).filter(isAffected);
   const openings: Opening[] = [];
   for (const place of places) {
@@ -101,7 +103,7 @@ export function listOpenings(
       if (exceeds(access, requested)) openings.push({ service, place, limit: requested });
       continue;
     }
-    const earlier = resolveFormer(former.get(owner) ?? [], place.prefix);
+    const earlier = (former.get(owner) ?? []).flatMap((one) => resolveFormer(one, place.prefix));
     const own = before.inForce.filter((rule) => rule.service === service);
     const known = keepKnownClients(
       access,
@@ -218,10 +220,11 @@ function limitByRenamed(
 /**
  * Returns the rules that limit a service which returns to a host. These are the rules that it last had there, those of
  * the hosts that have replaced it, and the restrictions that its other hosts have gained. A user who was removed
- * meanwhile must not return through another name.
+ * meanwhile must not return through another name. The rules of each destroyed service are a further, separate limit.
  */
-function listFormerRules(next: NextState, before: Ingress, { service, host }: HostRule): (Place & Access)[] {
+function listFormerRules(next: NextState, before: Ingress, returning: HostRule): (Place & Access)[][] {
   const { view } = next;
+  const { service, host } = returning;
   const { runtime, settings } = next.get(service).wanted;
   // Nobody knows what the other hosts have inherited in the past, so only the service's own lists count as old ones.
   const rules = buildRules(service, settings);
@@ -238,7 +241,13 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
   const isStricter = (rule: Place & Access) =>
     rule.host !== host && !isReplaced(rule) && exceeds(resolveAccess(rules, rule), rule);
   const gained = (record === undefined ? remembered : present).filter(isStricter);
-  return [...onHost, ...replaced, ...gained];
+  // The ingress has forgotten what a destroyed service has refused on this host.
+  const ofDestroyed = listDestroyedSince(view, { name: service, runtime }).map((destroyed) => {
+    const isSuccessor = successors.some((one) => one.service === destroyed.service);
+    const isBelow = (rule: Place) => listEnclosing([returning], rule).length > 0;
+    return destroyed.hosts.filter((rule) => (isSuccessor ? rule.host === host : isBelow(rule)));
+  });
+  return [[...onHost, ...replaced, ...gained], ...ofDestroyed];
 }
 
 /** Untried code does not get its new paths yet, but their lists are the last that the user has asked for. */

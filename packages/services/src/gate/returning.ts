@@ -3,13 +3,7 @@
 
 import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import {
-  type Exposure,
-  type ReleasedService,
-  ServiceError,
-  type ServiceRecord,
-  type Spec,
-} from "@keelson/service-records/schemas";
+import { type Exposure, type ReleasedService, ServiceError, type Spec } from "@keelson/service-records/schemas";
 import { isPartOf, listStoredReleases } from "../core/catalog.ts";
 import { listMembers } from "../core/history.ts";
 import type { Proposal } from "../core/proposal.ts";
@@ -31,23 +25,43 @@ export function isReturning(view: ServiceView, { name, runtime }: Service): bool
   return record === undefined || !isPartOf(record, runtime.project);
 }
 
-/** Returns the exposures of the services that may have succeeded a returning one. */
-export function listSuccessors(view: ServiceView, service: Service, peers: Peers): Exposure[] {
+/** Returns the exposures of the services that a user has destroyed since a returning one has gone. */
+export function listDestroyedSince(view: ServiceView, service: Service): Exposure[] {
   if (!isReturning(view, service)) return [];
-  const rules = listHostRules(view.listedServices());
-  const isLater = ({ name, wanted }: ServiceRecord) => !wanted.runtime.isJob && !peers.some((one) => one.name === name);
-  const heirs = listHeirs(view, service);
-  const members = listMembers(view, service.runtime.project);
-  const isHeir = ({ name }: ServiceRecord) => heirs.includes(name);
-  const isKnown = haveAllHosts(view, members.filter(isHeir), service);
-  const successors = members.filter((record) => isHeir(record) || (!isKnown && isLater(record)));
-  return successors.map((record) => readExposure(view, record, rules));
+  const { name, runtime } = service;
+  const remembered = view.get("exposure", runtime.project)?.services ?? [];
+  const later = remembered.slice(remembered.findIndex((one) => one.service === name) + 1);
+  return later.filter((one) => one.isDestroyed && isReturning(view, { name: one.service, runtime }));
 }
 
+/** Returns the exposures of the services that may have succeeded a returning one, even if they have been destroyed. */
+export function listSuccessors(view: ServiceView, service: Service, peers: Peers): Exposure[] {
+  if (!isReturning(view, service)) return [];
+  const last = recallExposure(view, service.runtime.project, service.name);
+  const rules = listHostRules(view.listedServices());
+  const members = listMembers(view, service.runtime.project).filter(({ wanted }) => !wanted.runtime.isJob);
+  const living = members.map((record) => readExposure(view, record, rules));
+  // Services of the same release were destroyed together, and neither has succeeded the other.
+  const destroyed = listDestroyedSince(view, service).filter(({ releaseMs = 0 }) => releaseMs > (last?.releaseMs ?? 0));
+
+  const heirNames = listHeirs(view, service);
+  const heirs = [
+    ...living.filter((one) => heirNames.includes(one.service)),
+    ...destroyed.filter((one) => last !== undefined && overlaps(one, last)),
+  ];
+  if (haveAllHosts(heirs, last)) return heirs;
+  const isLater = (one: Exposure) => !peers.some(({ name }) => name === one.service);
+  return [...living, ...destroyed].filter((one) => heirs.includes(one) || isLater(one));
+}
+
+const overlaps = (a: Exposure, b: Exposure): boolean =>
+  a.ports.some((port) => b.ports.includes(port)) ||
+  a.hosts.some((place) => b.hosts.some((one) => isSamePlace(one, place)));
+
 /** If its heirs have all the hosts of a service, then no other service has continued it under a new host name. */
-function haveAllHosts(view: ServiceView, heirs: readonly ServiceRecord[], { name, runtime }: Service): boolean {
-  const { hosts = [] } = recallExposure(view, runtime.project, name) ?? {};
-  const inherited = heirs.flatMap(({ wanted }) => wanted.settings.hosts);
+function haveAllHosts(heirs: readonly Exposure[], last: Exposure | undefined): boolean {
+  const hosts = last?.hosts ?? [];
+  const inherited = heirs.flatMap((heir) => heir.hosts);
   return hosts.length > 0 && hosts.every((place) => inherited.some((one) => isSamePlace(one, place)));
 }
 
@@ -71,8 +85,14 @@ export function findLastExposure(view: ServiceView, service: Service, peers: Pee
     record?.wanted.runtime.project === runtime.project
       ? readExposure(view, record, listHostRules(view.listedServices()))
       : recallExposure(view, runtime.project, name);
-  const successors = listSuccessors(view, service, peers);
-  if (last === undefined || successors.length === 0) return last;
+  if (last === undefined) return undefined;
+  // Those that have lived at different times may have succeeded each other. Living ones have no `releaseMs`.
+  const generations = Map.groupBy(listSuccessors(view, service, peers), ({ releaseMs }) => releaseMs);
+  return [...generations.values()].reduce(limitPorts, last);
+}
+
+/** Keeps the ports and the callers that one of some successors has, too. */
+function limitPorts(last: Exposure, successors: readonly Exposure[]): Exposure {
   const ports = successors.flatMap((one) => one.ports);
   const published = successors.flatMap((one) => one.published ?? []);
   const callers = successors.flatMap((one) => one.allowFrom);
