@@ -15,7 +15,7 @@ import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { nameHost, namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
-import { checkNotCutOff, checkUntriedPruning } from "./cut-off.ts";
+import { checkNotCutOff } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { checkHiddenPaths } from "./hidden-paths.ts";
 import { keepHostsRestricted } from "./host-access.ts";
@@ -24,6 +24,7 @@ import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
 import { describeWiderNetwork, findHiddenTarget, listOpenPorts, listTargets } from "./open-ports.ts";
+import { checkRemovedDependencies } from "./removed-dependencies.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -33,7 +34,7 @@ export function keepAccessRestricted(next: NextState): void {
   const differences = next.listDifferences().filter(changesExposure);
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
   protectOldCode(next);
-  if (next.author === "deploy") checkUntriedPruning(next);
+  checkRemovedDependencies(next);
   if (differences.length === 0 && next.listOrphans().length === 0) return;
   checkNotCutOff(next);
   keepNetworksInternal(next, differences);

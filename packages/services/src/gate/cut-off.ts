@@ -1,6 +1,5 @@
-// A deploy can change networks and remove services. Earlier code may then be cut off from those that it has worked with.
+// A deploy can change networks. Earlier code may then be cut off from the services that it has worked with.
 import { type Networked, ServiceError, type ServiceRecord, shareNetwork } from "@keelson/service-records/schemas";
-import { findRelease, readOwn } from "../core/catalog.ts";
 import { findDependencies } from "../core/dependencies.ts";
 import { listMembers } from "../core/history.ts";
 import { wantsReplicas } from "../core/progress.ts";
@@ -63,25 +62,9 @@ function checkWayBack(next: NextState): void {
   }
 }
 
-const isRunning = (record: ServiceRecord): boolean => !record.wanted.runtime.isJob && wantsReplicas(record);
+export const isRunning = (record: ServiceRecord): boolean => !record.wanted.runtime.isJob && wantsReplicas(record);
 
-function getsNewCode(record: ServiceRecord): boolean {
+export function getsNewCode(record: ServiceRecord): boolean {
   const { wanted, good } = record;
   return good !== undefined && findCode(record, good.revision) !== findCode(record, wanted.revision);
-}
-
-/** A deploy without replicas prunes at once, although its code may still fail and be reverted. @throws ServiceError */
-export function checkUntriedPruning(next: NextState): void {
-  const orphans = next.listOrphans().map(({ name }) => name);
-  for (const { name } of orphans.length === 0 ? [] : (next.consent.together ?? [])) {
-    const { lastRun, wanted, mayRevert } = next.find(name) ?? {};
-    if (lastRun === undefined || lastRun.revision === wanted?.revision || !mayRevert) continue;
-    const release = findRelease(next.view, lastRun.runtime.project, lastRun.release ?? 0);
-    const needed = readOwn(release?.services ?? {}, name)?.dependsOn ?? [];
-    const orphan = needed.find((one) => orphans.includes(one) && isRunning(next.get(one)));
-    if (orphan !== undefined)
-      throw new ServiceError(
-        `${name} has no replicas to try its new version, and the version that it would return to needs ${orphan}. Leave out --prune until ${name} has run, or destroy ${orphan} yourself`,
-      );
-  }
 }
