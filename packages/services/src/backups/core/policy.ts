@@ -20,6 +20,7 @@ import {
   listTouching,
   listUsers,
   listVolumesOn,
+  onlyReads,
 } from "./usage.ts";
 
 export const [MINUTE_MS, HOUR_MS, DAY_MS, WEEK_MS] = [60_000, 3_600_000, 86_400_000, 604_800_000];
@@ -45,31 +46,48 @@ export function readSettings(view: ServiceView, unit: UnitName): Partial<Setting
 export const isBackedUpByDefault = (volume: VolumeRecord): boolean =>
   isManaged(volume.path) || volume.isStateDirectory === true;
 
-/** Returns when a volume is backed up. If its users disagree, a schedule wins over `true`, and `true` over `false`. */
-export function findSchedule(
+/** Returns the users whose data is in a volume. Jobs and readers count only if there is nobody else. */
+function selectMainUsers(view: ServiceView, volume: VolumeRecord, users: readonly UnitName[]): readonly UnitName[] {
+  const writers = users.filter((unit) => !onlyReads(view, unit, volume));
+  const servers = writers.filter((unit) => findService(view, unit)?.wanted.runtime.isJob !== true);
+  return [servers, writers].find((some) => some.length > 0) ?? users;
+}
+
+/** Reports whether a volume gets the backups that a service has without `Backup=`. */
+function hasDefaultBackups(
   view: ServiceView,
   volume: VolumeRecord,
-  { isDeploying = false } = {},
-): Schedule | undefined {
-  if (volume.isLost || !hasData(view, volume)) return undefined;
+  users: readonly UnitName[],
+  isDeploying: boolean,
+): boolean {
+  const isSilent = (unit: UnitName) => readSettings(view, unit).backup === undefined;
+  const silent = users.every(isSilent) ? users : selectMainUsers(view, volume, users).filter(isSilent);
+  const services = silent.flatMap((unit) => findService(view, unit) ?? []);
+  // A controller of version 0.4.0 drops the settings, which must not turn the backups off.
+  if (volume.scheduledMs !== undefined && services.some((service) => !hasCurrentDefaults(service))) return true;
+  const isEnabled = isDeploying || view.single("backup")?.isConfigured === true;
+  return isBackedUpByDefault(volume) && services.some((service) => isEnabled || hasCurrentDefaults(service));
+}
+
+/** Returns when a volume is backed up. Any user can ask for more backups, but none can take away those of a writer. */
+function listSchedules(view: ServiceView, volume: VolumeRecord, isDeploying = false): Schedule[] {
+  if (volume.isLost || !hasData(view, volume)) return [];
   // The record of a one-off command has `Backup=false`, which must not overrule the service that it borrows from.
   const users = listUsers(view, volume).filter((unit) => findService(view, unit)?.isOneOff !== true);
   if (users.length === 0 && volume.awaitsService === true && !volume.isRemoved)
-    return isBackedUpByDefault(volume) ? "daily" : undefined;
+    return isBackedUpByDefault(volume) ? ["daily"] : [];
   const values = users.map((unit) => readSettings(view, unit).backup);
-  const isDefault = users
-    .flatMap((unit) => findService(view, unit) ?? [])
-    .some((service) => isDeploying || hasCurrentDefaults(service) || view.single("backup")?.isConfigured === true);
-  // A controller of version 0.4.0 drops these fields, which must not turn the backups off.
-  const wasDropped =
-    volume.scheduledMs !== undefined &&
-    users.some((unit) => findService(view, unit) && !hasCurrentDefaults(findService(view, unit)));
-  const isOn =
-    (wasDropped && !values.includes(false)) ||
-    values.includes(true) ||
-    (!values.includes(false) && isDefault && isBackedUpByDefault(volume));
-  return values.find((value) => typeof value === "object") ?? (isOn ? "daily" : undefined);
+  const written = values.filter((value) => typeof value === "object");
+  const isDaily = values.includes(true) || hasDefaultBackups(view, volume, users, isDeploying);
+  return isDaily ? [...written, "daily"] : written;
 }
+
+/** Returns one of the schedules of a volume, or undefined if it has no backups. */
+export const findSchedule = (
+  view: ServiceView,
+  volume: VolumeRecord,
+  { isDeploying = false } = {},
+): Schedule | undefined => listSchedules(view, volume, isDeploying)[0];
 
 /** Returns when the next backup is due, given the time of the last one. Undefined if the volume has no schedule. */
 export function findDueMs(
@@ -77,16 +95,24 @@ export function findDueMs(
   volume: VolumeRecord,
   lastMs: number | undefined,
 ): number | undefined {
-  const [schedule, { scheduledMs }] = [findSchedule(view, volume), volume];
-  if (schedule === undefined || scheduledMs === undefined) return undefined;
+  const { scheduledMs } = volume;
+  const schedules = listSchedules(view, volume);
+  if (schedules.length === 0 || scheduledMs === undefined) return undefined;
   const fromMs = Math.max(lastMs ?? 0, scheduledMs);
   if (isLogVolume(volume)) return Math.max(fromMs, volume.loggedMs ?? 0) + LOG_INTERVAL_MS;
   // A new database is still empty, and busy with its first migrations.
   const firstMs = lastMs === undefined || lastMs < scheduledMs ? scheduledMs + HOUR_MS : undefined;
-  if (schedule !== "daily")
-    return Math.min(firstMs ?? Infinity, nextTick(schedule, fromMs, findZone)?.dueMs ?? fromMs + DAY_MS);
-  const offsetMs = 3 * HOUR_MS + (crc32(0, new TextEncoder().encode(volume.id)) % 60) * MINUTE_MS;
-  return firstMs ?? (Math.floor((fromMs - offsetMs) / DAY_MS) + 1) * DAY_MS + offsetMs;
+  const times = schedules.map((schedule) => {
+    if (schedule === "daily") return firstMs ?? findNextNightMs(volume, fromMs);
+    return nextTick(schedule, fromMs, findZone)?.dueMs ?? fromMs + DAY_MS;
+  });
+  return Math.min(firstMs ?? Infinity, ...times);
+}
+
+/** Each volume has its own minute between 03:00 and 04:00 UTC. */
+function findNextNightMs({ id }: VolumeRecord, fromMs: number): number {
+  const offsetMs = 3 * HOUR_MS + (crc32(0, new TextEncoder().encode(id)) % 60) * MINUTE_MS;
+  return (Math.floor((fromMs - offsetMs) / DAY_MS) + 1) * DAY_MS + offsetMs;
 }
 
 /** Splits volumes into the sets that are copied at one instant, and adds the other volumes of the same units that have backups. A log volume stays alone. */

@@ -6,7 +6,7 @@ import type { VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { findEntry } from "../../core/revisions.ts";
 import { readLayout } from "../../data/core/losses.ts";
-import { isWithin, listStatePaths, listVolumes, overlap } from "../../data/core/volumes.ts";
+import { isWithin, listStatePaths } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
@@ -14,7 +14,17 @@ import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
 import { listHolding, readPhase } from "./queue.ts";
 import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { findService, formatName, isCopyable, isCreated, isManaged, listPins, listUsers } from "./usage.ts";
+import {
+  findService,
+  formatName,
+  isCopyable,
+  isCreated,
+  isManaged,
+  listPins,
+  listUsers,
+  mountsReadOnly,
+  onlyReads,
+} from "./usage.ts";
 
 const BATCH_MAX = 20;
 const ENDED_KEPT = 50;
@@ -116,7 +126,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   const formerUsers = pinned
     .filter((unit) => (view.fleet.unit(unit) ? !users.includes(unit) : volume.formerUsers?.includes(unit)))
     .sort();
-  const readers = users.filter((unit) => mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit));
+  const readers = users.filter((unit) => onlyReads(view, unit, volume));
   const present = pinned
     .filter((unit) => !formerUsers.includes(unit))
     .flatMap((unit) => describeWriter(view, unit, volume) ?? []);
@@ -164,14 +174,6 @@ function describeWriter(view: ServiceView, unit: string, volume: VolumeRecord) {
   if (service === undefined || service.isOneOff === true || revision === undefined) return undefined;
   const layout = readLayout({ ...findEntry(service, revision), options }, unit);
   return layout.volumes.some(({ path }) => isWithin(path, volume.path)) ? { unit, layout } : undefined;
-}
-
-/** Returns undefined if the unit has no file at present. */
-function mountsReadOnly({ fleet }: ServiceView, unit: string, volume: VolumeRecord): boolean | undefined {
-  const options = fleet.unit(unit)?.options;
-  if (options === undefined) return undefined;
-  const mounts = listVolumes(options, unit).filter(({ path }) => overlap(path, volume.path));
-  return mounts.every(({ isWritable }) => !isWritable);
 }
 
 function isOnlyRead(view: ServiceView, volume: VolumeRecord, users: readonly string[]): boolean {

@@ -92,6 +92,18 @@ export function listUsers(view: ServiceView, place: Place): UnitName[] {
     .sort();
 }
 
+/** Returns undefined if the unit has no file at present. */
+export function mountsReadOnly({ fleet }: ServiceView, unit: UnitName, volume: VolumeRecord): boolean | undefined {
+  const options = fleet.unit(unit)?.options;
+  if (options === undefined) return undefined;
+  const mounts = listVolumes(options, unit).filter(({ path }) => overlap(path, volume.path));
+  return mounts.every(({ isWritable }) => !isWritable);
+}
+
+/** A unit without a file keeps what it has last done. */
+export const onlyReads = (view: ServiceView, unit: UnitName, volume: VolumeRecord): boolean =>
+  mountsReadOnly(view, unit, volume) ?? volume.readers?.includes(unit) === true;
+
 /** Reports whether a unit file reads or writes one of some paths, whether or not they pin it. */
 export function touches(unit: UnitName, options: readonly UnitOption[], paths: readonly string[]): boolean {
   if (paths.length === 0) return false;
