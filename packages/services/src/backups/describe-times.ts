@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { OldCopy, VolumeRecord } from "@keelson/service-records/schemas";
 import type { OldCopyEntity, SpanEntity } from "../api/backup-entities.ts";
 import { findProject } from "./core/code.ts";
+import { hasUnloggedChanges } from "./core/log-volumes.ts";
 import { findVolumes } from "./core/names.ts";
 import { hasUnsavedChanges, identifyCopy } from "./core/old-copies.ts";
 import { intersectSpans, listStretches, mergeSpans, type Span } from "./core/stretches.ts";
@@ -35,7 +36,8 @@ export function describeVolumeTimes(situation: Situation, name: string | undefin
   const all = [...view.all("volume").values()];
   const volumes = name === undefined ? all : findVolumes(situation, name);
   const stretches = all.flatMap((log) => listStretches(view, log));
-  const spans = volumes.flatMap((volume) => {
+  const logged = volumes.filter((volume) => !hasUnloggedChanges(view, volume));
+  const spans = logged.flatMap((volume) => {
     const own = stretches.filter(({ bases }) => bases.has(volume));
     return mergeSpans(own).map((span) => ({ subject: formatName(volume), ...span }));
   });

@@ -1,10 +1,10 @@
 // The backups of a volume that several services use, and what the status says about them.
 
 import { expect, it } from "vitest";
-import { DAY_MS, HOUR_MS } from "../../src/backups/core/policy.ts";
+import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import type { FileService } from "../../src/testing/sim-operator.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
-import { start } from "./shop-stories.ts";
+import { LOGGED, start } from "./shop-stories.ts";
 
 const HOURLY = { cron: "0 * * * *", zone: "UTC" };
 const YEARLY = { cron: "0 3 1 7 *", zone: "UTC" };
@@ -38,4 +38,17 @@ it.each<[string, Settings]>([
   ["a job", { mounts: WRITER, isJob: true }],
 ])("the default of %s does not turn on the backups that a database has turned off", async (_, other) => {
   expect(await countBackups({ backup: false }, other, DAY_MS)).toBe(0);
+});
+
+it("the status does not count on a log for the files that another service writes", async () => {
+  const db = { ...LOGGED, mounts: { ...LOGGED.mounts, "/import": "shop_uploads" } };
+  const { sim, operator, pass, now, readStatus, problems } = await start(db);
+  await sim.skip(2 * HOUR_MS);
+  await pass(2);
+  const { recoverable = [] } = await readStatus();
+  const findTime = (name: string) => recoverable.find(({ volume }) => volume === name)?.untilMs;
+  expect(findTime("shop_uploads")).toBe(sim.volume("shop_uploads").backups.at(-1)?.atMs);
+  expect(findTime("shop_db")).toBeGreaterThan(now() - 2 * MINUTE_MS);
+  expect(await problems()).not.toContain("volume");
+  expect((await operator.call("listBackups", { volume: "shop_uploads" })).spans).toEqual([]);
 });

@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
-import { findService, listMounts, listUsers, listVolumesOn, readVolumes } from "./usage.ts";
+import { findService, listMounts, listUsers, listVolumesOn, onlyReads, readVolumes } from "./usage.ts";
 
 /** A log volume, and the other volumes that its service writes and that are backed up. */
 export interface LoggedSet {
@@ -37,6 +37,19 @@ export function findLoggedSet(view: ServiceView, volume: VolumeRecord): LoggedSe
     if (log !== undefined && [log, ...data].some(({ id }) => id === volume.id)) return { log, data };
   }
   return undefined;
+}
+
+/**
+ * Reports whether a volume of a set has changes that the log lacks, because another service writes to it. If that holds
+ * for all of its volumes, the database's own files are among them, and nobody knows where.
+ */
+export function hasUnloggedChanges(view: ServiceView, volume: VolumeRecord): boolean {
+  const { data = [] } = findLoggedSet(view, volume) ?? {};
+  const isOther = (unit: UnitName) => readBackupLog(view, unit) === undefined && !findService(view, unit)?.isOneOff;
+  const hasOtherWriter = (one: VolumeRecord) =>
+    listUsers(view, one).some((unit) => isOther(unit) && !onlyReads(view, unit, one));
+  const shared = data.length < 2 ? [] : data.filter(hasOtherWriter);
+  return shared.length < data.length && shared.some(({ id }) => id === volume.id);
 }
 
 /**

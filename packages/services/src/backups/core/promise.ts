@@ -2,7 +2,7 @@
 
 import { formatAge } from "@keelson/cli/quantities";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
-import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
+import { findLoggedSet, hasUnloggedChanges, isLogVolume } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
 import { findDueMs, HOUR_MS, MINUTE_MS } from "./policy.ts";
 import { findAvailability, findRecoverableMs, isReturnUnsaved } from "./recoverable.ts";
@@ -51,7 +51,7 @@ export function measureLag(situation: Situation, volume: VolumeRecord): Lag | un
       isExcused: nowMs <= (replaced?.atMs ?? 0) + LOG_PROMISE_MS,
     };
   const untilMs = findRecoverableMs(view, volume);
-  const log = findLoggedSet(view, volume)?.log;
+  const log = hasUnloggedChanges(view, volume) ? undefined : findLoggedSet(view, volume)?.log;
   // Restored data is as old as its backup, and a new location has no backups yet.
   const renewedMs = Math.max(findLocation(view)?.createdMs ?? 0, replaced?.atMs ?? 0);
   const dueMs =

@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import { findProject } from "./code.ts";
-import { findRestoredSet } from "./log-volumes.ts";
+import { findRestoredSet, hasUnloggedChanges } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
 import { type Availability, chooseMoment, findLastBackup, limitReplay, type Selection } from "./moments.ts";
 import { findPoint } from "./points.ts";
@@ -91,7 +91,11 @@ export function findRecoverableMs(view: ServiceView, volume: VolumeRecord): numb
   // A log has no data of its own.
   const subject = set?.log.id === volume.id ? (set.data[0] ?? volume) : volume;
   if (isReturnUnsaved(view, subject)) return undefined;
-  const atMs = measureSelections(selectForRecovery(view, subject), subject);
+  const selections = selectForRecovery(view, subject);
+  const counted = hasUnloggedChanges(view, volume)
+    ? selections.filter(({ replay }) => replay === undefined)
+    : selections;
+  const atMs = measureSelections(counted, subject);
   const unsavedMs = findLocation(view) && view.single("backup")?.state.unsavedMs;
   return atMs && Math.min(atMs, unsavedMs ?? Infinity);
 }
