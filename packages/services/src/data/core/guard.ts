@@ -195,15 +195,19 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
 }
 
 /** A new service on a volume whose writers have all been destroyed is their heir, as in a rename without `--prune`. */
-function findInheritedLosses(view: ServiceView, proposal: Proposal, { together = [] }: DataOptions): Loss[] {
+function findInheritedLosses(view: ServiceView, proposal: Proposal, options: DataOptions): Loss[] {
   if (view.get("service", proposal.name) !== undefined || listStoredVolumes(view, proposal.name).length > 0) return [];
   const isDestroyed = (unit: string) => {
     const service = parseReplicaUnit(unit)?.service;
     const record = service === undefined ? undefined : view.get("service", service);
     return record === undefined || record.phase === "destroying";
   };
-  const deployed = together.map(({ name }) => name);
-  const unused = listVolumesOfFormerNames(view, proposal, deployed).filter(({ path }) => !writes(proposal, path));
+  const deployed = (options.together ?? []).map(({ name }) => name);
+  // `findOrphanLosses` checks the orphans of `--prune`.
+  const orphans = options.isPruning ? [] : (options.orphans ?? []);
+  const unused = listVolumesOfFormerNames(view, proposal, { deployed, orphans }).filter(
+    ({ path }) => !writes(proposal, path),
+  );
   const renamed = unused.map((volume) => ({ ...volume, reason: "would be left behind if this is a rename" }));
   const inherited = [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
     if (isRemoved || !writes(proposal, path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];

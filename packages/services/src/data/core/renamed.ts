@@ -22,19 +22,19 @@ function listOwnTargets(proposal: Proposal): string[] {
 }
 
 /**
- * Returns such volumes of the destroyed services of a project that had the same mount point as a new one.
- * `deployed` names all services of its command.
+ * Returns such volumes of the former services of a project that had the same mount point as a new one. Those are
+ * destroyed, or are among the `orphans` that its file no longer has. `deployed` names all services of its command.
  */
 export function listVolumesOfFormerNames(
   view: ServiceView,
   proposal: Proposal,
-  deployed: readonly string[],
+  { deployed, orphans }: { readonly deployed: readonly string[]; readonly orphans: readonly string[] },
 ): StoredVolume[] {
   const { project, isJob } = proposal.runtime;
   if (isJob) return [];
   const targets = listOwnTargets(proposal);
-  const isFormerMember = (name: string) =>
-    isNameOfProject(project, name) && !isPresent(view, name) && !deployed.includes(name);
+  const isDestroyed = (name: string) => isNameOfProject(project, name) && !isPresent(view, name);
+  const isFormerMember = (name: string) => !deployed.includes(name) && (isDestroyed(name) || orphans.includes(name));
   const found: StoredVolume[] = [];
   for (const [unit, { created, machineId }] of targets.length === 0 ? [] : view.fleet.pins()) {
     const service = parseReplicaUnit(unit)?.service;
