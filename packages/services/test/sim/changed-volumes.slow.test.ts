@@ -23,6 +23,16 @@ it("restores a chosen backup on another machine, although the service has given 
   expect([sim.volume("shop_db17").machineId, sim.volume("shop_db").machineId]).toEqual([machineId, machineId]);
 });
 
+it("refuses a time that a volume could reach only with the log that it has given up", async () => {
+  const { shop, pass, now } = await start();
+  await pass(3);
+  const atMs = now() - 2 * MINUTE_MS;
+  const upgrade = { ...LOGGED, version: 2, image: "db:2", mounts: { ...LOGGED.mounts, "/data": "shop_db17" } };
+  await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+  await pass(3);
+  await expect(shop.restore({ volume: "shop_db", atMs })).rejects.toThrow("it no longer has its log");
+});
+
 it.each(["shop_db", "shop_log"])("replays the log of a destroyed database after volume rm %s", async (volume) => {
   const { shop, sim, operator } = await start();
   for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);

@@ -1,16 +1,19 @@
 // A user who has a log asks for an exact time. A restore that would end before it says so, and changes nothing.
 
 import { formatAge } from "@keelson/cli/quantities";
-import type { Choice, OperationRecord } from "@keelson/service-records/schemas";
+import type { ServiceView } from "@keelson/service-records/core";
+import type { Choice, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { findMomentMs, findReplay, isOpenEnded } from "./choice-text.ts";
-import { findRestoredSet, isLogVolume } from "./log-volumes.ts";
+import { findRestoredSet, isLogVolume, listFormerLogs } from "./log-volumes.ts";
 import { findChosenBackup, formatInstant } from "./sources.ts";
-import { TOLERANCE_MS } from "./stretches.ts";
+import { listStretches, TOLERANCE_MS } from "./stretches.ts";
 import type { Situation } from "./transaction.ts";
 import { formatName, readVolumes } from "./usage.ts";
 
 type Request = Pick<OperationRecord["request"], "atMs" | "exactMs" | "from">;
+
+const LEFT_BEHIND = "it no longer has its log, which returns only with a restore of the whole project";
 
 /** A further backup of the log may still reach the time. */
 export class ShortfallError extends ServiceError {
@@ -34,9 +37,10 @@ export function explainShortfall({ view, nowMs }: Situation, choices: readonly C
     const hasLog = replay !== undefined || findRestoredSet(view, volume)?.log.backups.some(({ log }) => log) === true;
     const reachedMs = findMomentMs(view, choices, choice);
     const mayGoOn = replay?.replay?.untilMs === wantedMs && isOpenEnded(view, replay);
-    if (!hasLog || mayGoOn || wantedMs - reachedMs <= TOLERANCE_MS) continue;
+    const isLeftBehind = !hasLog && wasLogged(view, volume, wantedMs);
+    if (!(hasLog || isLeftBehind) || mayGoOn || wantedMs - reachedMs <= TOLERANCE_MS) continue;
     const isCutShort = (replay?.replay?.untilMs ?? wantedMs) < wantedMs;
-    const reason = explainReason(request, isCutShort);
+    const reason = isLeftBehind ? LEFT_BEHIND : explainReason(request, isCutShort);
     const nearest = `${formatInstant(reachedMs)}, which is ${formatAge(wantedMs - reachedMs)} earlier`;
     return {
       problem: `${formatName(volume)} cannot return to ${formatInstant(wantedMs)}, because ${reason}. The nearest time is ${nearest}`,
@@ -44,6 +48,12 @@ export function explainShortfall({ view, nowMs }: Situation, choices: readonly C
     };
   }
   return undefined;
+}
+
+/** Reports whether a log has covered a volume at some time, even if it continues other data now. */
+function wasLogged(view: ServiceView, volume: VolumeRecord, atMs: number): boolean {
+  const stretches = listFormerLogs(view, volume).flatMap((log) => listStretches(view, log));
+  return stretches.some(({ bases, fromMs, untilMs }) => bases.has(volume) && fromMs <= atMs && atMs <= untilMs);
 }
 
 function explainReason({ from }: Request, isCutShort: boolean): string {
