@@ -29,3 +29,9 @@ export function listExposedSpecs(record: ServiceRecord): Spec[] {
 /** Reports whether the user wants the service to run at all. */
 export const wantsReplicas = ({ isStopped, wanted }: ServiceRecord): boolean =>
   isStopped !== true && (wanted.runtime.isGlobal || wanted.settings.replicas > 0);
+
+/** Returns the specs that a service may run without another deploy, including those to which a revert would return. */
+export function listPossibleSpecs(record: ServiceRecord): Spec[] {
+  const { lastRun } = record;
+  return lastRun === undefined ? specsOf(record) : [lastRun, ...specsOf(record)];
+}

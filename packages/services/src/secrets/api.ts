@@ -16,6 +16,7 @@ import {
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "../api/entities.ts";
 import { sortForStart } from "../core/dependencies.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
+import { listPossibleSpecs } from "../core/progress.ts";
 import { instancesOf } from "../core/units.ts";
 import { commit, describeResult, readCircumstances } from "../releases/commit.ts";
 import { checkServers } from "../releases/core/checks.ts";
@@ -30,7 +31,7 @@ function usersOf(view: ServiceView, name: string): ServiceRecord[] {
       record.phase !== "destroying" &&
       // A one-off command keeps the value that it was started with, since a new revision would run it again.
       record.isOneOff !== true &&
-      specsOf(record).some(
+      listPossibleSpecs(record).some(
         ({ runtime, settings }) => settings.certificate === name || runtime.secrets.some((one) => one.name === name),
       ),
   );

@@ -1,9 +1,17 @@
 // Decides the phases and machines of an operation. The API calls it too, so that an impossible request is refused at once.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { OperationRecord, Phase, Plan, Restore, VolumeRecord } from "@keelson/service-records/schemas";
-import { ServiceError } from "@keelson/service-records/schemas";
+import type {
+  OperationRecord,
+  Phase,
+  Plan,
+  Restore,
+  ServiceRecord,
+  VolumeRecord,
+} from "@keelson/service-records/schemas";
+import { replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
+import { listPossibleSpecs } from "../../core/progress.ts";
 import { planBackup, planUpload } from "./backup-plan.ts";
 import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
@@ -237,6 +245,19 @@ function planTest(subject: Subject): Plan {
   return { phases: ["verify"], targetId: serverId ?? targetId, restores: restores.map(readOffSite) };
 }
 
+/** A service that has given up a volume still returns to it if its new version fails. @throws ServiceError */
+function requireNoWayBack(view: ServiceView, { path, machineId }: VolumeRecord, subject: string): void {
+  const mayReturn = (record: ServiceRecord) =>
+    record.phase !== "destroying" &&
+    view.fleet.pin(replicaUnit(record.name, 1))?.machineId === machineId &&
+    listPossibleSpecs(record).some(({ writes = [] }) => writes.includes(path));
+  const service = view.listedServices().find(mayReturn);
+  if (service !== undefined)
+    throw new ServiceError(
+      `${service.name} returns to ${subject} if its new version fails. Wait until that version has run, or destroy the service first`,
+    );
+}
+
 function planRemoval(subject: Subject): Plan {
   const { view, operation, first } = subject;
   const { scope } = operation.request;
@@ -245,6 +266,7 @@ function planRemoval(subject: Subject): Plan {
     throw new ServiceError(
       `${operation.subject} is used by ${users.map(formatUnit).join(", ")}. Destroy the service or remove the volume from its file first`,
     );
+  if (scope !== "old-copies") requireNoWayBack(view, first, operation.subject);
   const set = scope === "old-copies" ? undefined : findRestoredSet(view, first);
   for (const volume of set?.log.id === first.id ? set.data : []) requireReplayed(view, volume);
   const hasData = scope !== "old-copies" && !first.isRemoved && !first.isLost && !isGone(subject, first.machineId);

@@ -1,0 +1,23 @@
+// Commands that would leave code without its data, because another change is unfinished or cannot be taken back.
+import { expect, it } from "vitest";
+import { describeShop } from "../../src/testing/sim-shop.ts";
+import { start } from "./shop-stories.ts";
+
+it("keeps the volume and the secret to which untried code would be reverted", async () => {
+  const { shop, operator } = await start({});
+  const scale = async (replicas: number) => {
+    await operator.call("scale", { replicas }, "shop-db");
+    await shop.settle();
+  };
+  const removeVolume = () => operator.call("removeVolume", { volume: "shop_db", scope: "volume" });
+  const removeSecret = () => operator.call("removeSecret", {}, "key");
+  await scale(0);
+  const upgrade = { version: 2, image: "db:2", replicas: 0, mounts: { "/data": "shop_db17" }, secrets: [] };
+  await shop.deploy(describeShop(1, undefined, upgrade), { forgetData: ["shop_db"] });
+  await expect(removeVolume()).rejects.toThrow("shop-db returns to shop_db if its new version fails");
+  await expect(removeSecret()).rejects.toThrow("is used by shop-db");
+
+  await scale(1);
+  await expect(removeVolume()).resolves.toBeDefined();
+  await expect(removeSecret()).resolves.toBeUndefined();
+});
