@@ -19,8 +19,6 @@ export type Requested = Pick<Proposal, "name" | "options" | "imageConfig" | "dep
 /** What the user has agreed to. */
 export interface Consent extends DataOptions {
   readonly together?: readonly Requested[];
-  /** Whether code may start on data that it is not known to fit. */
-  readonly isForced?: boolean;
 }
 
 /** One service in the present state and in the proposed one. Undefined means that it does not exist. */

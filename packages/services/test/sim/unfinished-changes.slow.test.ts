@@ -21,3 +21,11 @@ it("keeps the volume and the secret to which untried code would be reverted", as
   await expect(removeVolume()).resolves.toBeDefined();
   await expect(removeSecret()).resolves.toBeUndefined();
 });
+
+it("does not start a database on a volume that its predecessor gives up in the same deploy", async () => {
+  const { shop } = await start({});
+  const pooler = { version: 2, image: "pooler:1", mounts: {}, declared: [], after: ["pg"] };
+  const moved = describeShop(1).flatMap((one) => (one.name === "db" ? { ...one, name: "pg" } : []));
+  const file = [...moved, ...describeShop(1, undefined, pooler)];
+  await expect(shop.deploy(file, { forgetData: ["shop_db"] })).rejects.toThrow("would not stop first");
+});

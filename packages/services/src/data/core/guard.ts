@@ -26,6 +26,8 @@ export interface DataOptions {
   readonly current?: ReadonlyMap<string, Revision>;
   /** All services of the command, which may take several transactions. */
   readonly together?: readonly Heir[];
+  /** Whether code may start on data that it is not known to fit. A restore always may, since it stops all services first. */
+  readonly isForced?: boolean;
 }
 
 type Heir = Pick<Proposal, "name" | "options" | "imageConfig">;
@@ -252,7 +254,7 @@ function isAboutToWrite(view: ServiceView, name: string): boolean {
 function checkWriters(
   view: ServiceView,
   proposal: Proposal,
-  { orphans = [], isPruning, together = [], forgetData = [] }: DataOptions,
+  { orphans = [], isPruning, together = [], forgetData = [], isForced }: DataOptions,
 ): string[] {
   const { machineId, volumes = [] } = requirementsOf(proposal);
   // The volumes of a service are known only when it has a replica, so any of these may be a rival.
@@ -289,11 +291,20 @@ function checkWriters(
     const isJoined =
       forgetData.some((volume) => path.endsWith(`/volumes/${volume}`)) &&
       proposal.adopted?.some(({ paths }) => paths.includes(path)) === true;
-    if (isTwin && !isElsewhere && !hasShared && !isJoined && !together.some((other) => other.name === name))
+    if (!isTwin || isElsewhere || hasShared || isJoined) return [];
+    const successor = together.find((other) => other.name === name);
+    if (successor === undefined)
       throw refusal(
         proposal,
         "",
         `${running}: destroy ${name} to keep its data, or name another volume. If both are meant to write to it, deploy them in one command`,
+      );
+    // Its old replica runs until the new one starts, and again if that fails.
+    if (!writes(successor, path) && !isForced)
+      throw refusal(
+        proposal,
+        "",
+        `${running}, and would not stop first. Deploy without ${name} and with --prune, and then add its new version`,
       );
     return [];
   });
