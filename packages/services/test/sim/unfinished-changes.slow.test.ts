@@ -29,3 +29,12 @@ it("does not start a database on a volume that its predecessor gives up in the s
   const file = [...moved, ...describeShop(1, undefined, pooler)];
   await expect(shop.deploy(file, { forgetData: ["shop_db"] })).rejects.toThrow("would not stop first");
 });
+
+it("asks before a restore starts earlier code on a migrated database that has no backups", async () => {
+  const db = { backup: false } as const;
+  const { shop, pass, now } = await start(db);
+  const atMs = now();
+  await pass(1);
+  await shop.deploy(describeShop(2, undefined, db));
+  await expect(shop.restore({ atMs })).rejects.toThrow("may not understand what shop-migrate has done to it");
+});

@@ -25,6 +25,7 @@ import { formatPlace, listWantedRules } from "../../traffic/core/host-settings.t
 import { describeIdle, describeReopened } from "./destroyed.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
+import { describeMigratedSince } from "./unsaved-data.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
 const BATCH_MAX = 15;
@@ -151,10 +152,20 @@ export function checkRelease(
   });
   if (ofRevealed.length > 0 && !isForced)
     throw new ServiceError(`${ofRevealed.join(". ")}. Add --force to accept that, or first deploy without those hosts`);
+  const migrated = describeMigratedSince(view, restore);
+  if (migrated.length > 0 && !isForced)
+    throw new ServiceError(`${migrated.join(". ")}. Add --force to accept that, or restore single volumes`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
   const lostHosts = places.length === 0 ? [] : [loss];
   const ofReturning = [...reopened, ...ofRevealed, ...describeIdle(view, restore.project, records)];
-  return [...records.flatMap(describeAmendments), ...lostHosts, ...lostPorts, ...ofReturning, ...endedLogs];
+  return [
+    ...records.flatMap(describeAmendments),
+    ...lostHosts,
+    ...lostPorts,
+    ...ofReturning,
+    ...migrated,
+    ...endedLogs,
+  ];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */
