@@ -233,3 +233,39 @@ describe("a recovery waits for the operator if a complete point would lose hours
     expect(sim.view.get("secret", "key")?.content).toBe(secrets[choice]);
   });
 });
+
+describe("a recovery after a deploy has stayed paused for a day", () => {
+  async function recoverPaused(replicas: number) {
+    const { shop, sim, operator, pass } = await start({});
+    const describeFile = (version: number) =>
+      describeShop(version).map((one) => (one.name === "web" ? { ...one, replicas } : one));
+    await shop.deploy(describeFile(1));
+    sim.onProbe = (unit) => (unit === "shop-web@1.service" ? "nothing listens" : undefined);
+    await operator.deploy(describeFile(2));
+    await sim.fleet.run(10 * MINUTE_MS);
+    await sim.skip(24 * HOUR_MS);
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(3);
+    expect(sim.view.get("service", "shop-web")?.phase).toBe("paused");
+    return { ...(await recover(shop)), newest: sim.volume("shop_uploads").backups.at(-1)?.id };
+  }
+
+  it("takes the newest backup if an earlier replica has gone on serving", async () => {
+    const { plan, newest } = await recoverPaused(2);
+    expect(plan).toMatch(new RegExp(`shop_uploads returns to .*the backup ${newest}`));
+  });
+
+  it("asks if only the new code has had the volume, and both of its commands work", async () => {
+    const { sim, user, started, newest } = await recoverPaused(1);
+    const { problems } = await user.call("getBackupStatus", {});
+    const question = problems.find(({ message }) => message.includes("a deploy was unfinished"));
+    assert(question !== undefined, "the status asks the question");
+    const commands = Array.from(question.message.matchAll(/restore (\w+) --id (\w+)/g));
+    expect([started, commands[1]?.[2]]).toEqual([[], newest]);
+    for (const [, volume = "", backup] of commands) {
+      const { operations } = await user.call("restoreBackup", { volume, backup });
+      await sim.fleet.run(10 * MINUTE_MS);
+      expect((await user.call("getOperation", {}, operations[0]?.id)).end?.isSuccess).toBe(true);
+    }
+  });
+});

@@ -121,10 +121,19 @@ function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, { name
   return restore.heldServices?.includes(name) === true || (replaced?.atMs ?? 0) >= restore.createdMs;
 }
 
-/** A deploy can stay paused or failed for days, while another service goes on writing the volume with its earlier code. */
+/** Reports whether a replica that the deploy of a service has not reached yet uses a volume. */
+function hasEarlierReplica(view: ServiceView, volume: VolumeRecord, record: ServiceRecord): boolean {
+  const users = listUsers(view, volume);
+  const earlier = findSpecOfData(record)?.revision;
+  const own = [...instancesOf(view, record.name)].filter(({ name }) => users.includes(name));
+  return own.some(({ options, desired }) => desired === "launched" && replicaInfo(options)?.revision === earlier);
+}
+
+/** A deploy can stay paused or failed for days, while other replicas go on writing the volume with the earlier code. */
 function isStuckBeside(view: ServiceView, volume: VolumeRecord, record: ServiceRecord): boolean {
   const isStuck = isWaitingForData(record) || (record.phase === "failed" && !isMigration(record.wanted));
   if (!isStuck) return false;
+  if (!isMigration(record.wanted) && hasEarlierReplica(view, volume, record)) return true;
   const owners = listOwners(view, volume);
   const isServing = (one: ServiceRecord) =>
     ["deployed", "reverted"].includes(one.phase) && one.wanted.runtime.isJob !== true && wantsReplicas(one);

@@ -3,7 +3,9 @@
 // A recovery cannot tell which is worse, so the operator chooses.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Selection } from "../../backups/core/moments.ts";
+import { IN_TRANSIT } from "../../backups/core/code.ts";
+import { isLogVolume } from "../../backups/core/log-volumes.ts";
+import { findLastBackup, type Selection } from "../../backups/core/moments.ts";
 import { findNewestPoint, isComplete, type RestorePoint } from "../../backups/core/points.ts";
 import { HOUR_MS } from "../../backups/core/policy.ts";
 import { measureSelections } from "../../backups/core/recoverable.ts";
@@ -14,7 +16,27 @@ import { formatName } from "../../backups/core/usage.ts";
 const LOSS_MAX_MS = HOUR_MS;
 
 /** Returns the choice that the operator has to make before a recovery uses a point, if there is one. */
-export function describeQuestion(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
+export const describeQuestion = (view: ServiceView, point: RestorePoint, atMs: number): string | undefined =>
+  describeIncompletePoint(view, point, atMs) ?? describeUnfinishedDeploy(view, point, atMs);
+
+/** The backups from the middle of a deploy belong to no point, and a deploy can stay paused for days. */
+function describeUnfinishedDeploy(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
+  const { project } = point.release;
+  for (const { volume } of point.selections.filter((one) => !isLogVolume(one.volume))) {
+    const last = findLastBackup(volume, { atMs });
+    const chosenMs = measureSelections(point.selections, volume) ?? Infinity;
+    if (last?.stamp?.code !== IN_TRANSIT || last.atMs - chosenMs <= LOSS_MAX_MS) continue;
+    const name = formatName(volume);
+    return (
+      `${name} has a backup of ${formatInstant(last.atMs)}, but a deploy was unfinished then, so no release is known to fit it. ` +
+      `To return ${project} to before that deploy, run: fleetctl backup restore ${project} --id ${point.anchor.id}. ` +
+      `To get the newer data as well, then run: fleetctl backup restore ${name} --id ${last.id}`
+    );
+  }
+  return undefined;
+}
+
+function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
   const { project } = point.release;
   const newest = findNewestPoint(view, project, atMs);
   if (newest === undefined || newest.name === point.name || isComplete(newest)) return undefined;
