@@ -208,6 +208,7 @@ function keepPublishedPorts(view: ServiceView, earlier: Proposal, peers: Peers):
   const replaced = words.toSpliced(words.findIndex(isClosed), 0, ...renumbered).filter((word) => !isClosed(word));
   const value = [...replaced, ...command].join(" ");
   const options = earlier.options.map((option, line) => (line === container.line ? { ...option, value } : option));
-  const noted = { ...amendments, closed: [...amendments.closed, ...closed.map(({ port }) => `port ${port}`)] };
+  const subjects = closed.map(({ port }) => `port ${port.replace("/tcp", "")}`);
+  const noted = { ...amendments, closed: [...amendments.closed, ...subjects] };
   return { ...earlier, options, container: readContainerFacts(options), amendments: noted };
 }
