@@ -7,7 +7,7 @@ import { formatInstant } from "../../src/backups/core/sources.ts";
 import { listMembers } from "../../src/core/history.ts";
 import type { FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
-import { failBackups, ROWS, recover, start } from "./shop-stories.ts";
+import { failBackups, LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
 describe("a recovery of a project that was rearranged after its last backup", () => {
   const hosts = [{ host: "shop.test", prefix: "" }];
@@ -268,4 +268,24 @@ describe("a recovery after a deploy has stayed paused for a day", () => {
       expect((await user.call("getOperation", {}, operations[0]?.id)).end?.isSuccess).toBe(true);
     }
   });
+});
+
+it("asks before a log brings back a release whose migration a second database lacks", async () => {
+  const { shop, sim, pass, now } = await start();
+  const other = { name: "queue", version: 1, image: "queue:1", replicas: 1, mounts: { "/data": "shop_queue" } };
+  const describeFile = (version: number) => [
+    other,
+    ...describeShop(version, undefined, LOGGED).map((one) => (one.isJob ? { ...one, after: ["db", "queue"] } : one)),
+  ];
+  await shop.deploy(describeFile(1));
+  await sim.skip(HOUR_MS);
+  await pass(3);
+  failBackups(sim, "/var/lib/rkt/volumes/shop_queue");
+  await shop.deploy(describeFile(2), { skipsBackup: true });
+  await pass(4);
+  const problem = "no backup of shop_queue has the migration of that time";
+  await expect(shop.restore({ atMs: now() - 2 * MINUTE_MS })).rejects.toThrow(problem);
+  const { user, started } = await recover(shop);
+  const { problems } = await user.call("getBackupStatus", {});
+  expect([started, problems.some(({ message }) => message.includes(problem))]).toEqual([[], true]);
 });

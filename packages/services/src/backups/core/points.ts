@@ -4,6 +4,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import { readOwn } from "../../core/catalog.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { listDependents, listOwners } from "./code.ts";
 import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.ts";
@@ -23,7 +24,7 @@ import {
 } from "./moments.ts";
 import { formatTime } from "./sources.ts";
 import { findPeriod, findRecordedPeriod, listPeriods } from "./timeline.ts";
-import { listUsers, readVolumes } from "./usage.ts";
+import { formatName, listUsers, readVolumes } from "./usage.ts";
 
 export interface RestorePoint {
   readonly anchor: Backup;
@@ -284,6 +285,21 @@ export function mayLagBehind(view: ServiceView, volume: VolumeRecord, database: 
   return isOfClient || isIndependent;
 }
 
+/**
+ * A point in a log is usable although another volume lags behind. Returns the volumes that would then lack a
+ * migration of its release.
+ */
+export function listUnmigrated(view: ServiceView, { unmatched, selections, release }: RestorePoint): VolumeRecord[] {
+  const log = selections.find(({ replay }) => replay !== undefined)?.volume;
+  const lacksMigration = (volume: VolumeRecord) => {
+    const stamp = selections.find((one) => one.volume.id === volume.id)?.backup?.stamp;
+    const earlier = view.get("saved", stamp?.release ?? "")?.services ?? {};
+    const migrations = listDependents(view, volume).filter(({ wanted }) => isMigration(wanted));
+    return migrations.some(({ name }) => readOwn(earlier, name)?.hash !== readOwn(release.services, name)?.hash);
+  };
+  return unmatched.filter((volume) => log !== undefined && !mayLagBehind(view, volume, log) && lacksMigration(volume));
+}
+
 export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;
 
 /** Reports whether the release of a point has a volume of which nothing is left. */
@@ -323,6 +339,11 @@ export function choosePoint(
   if (point !== undefined && id === undefined && lacksVolume(view, point))
     throw new ServiceError(
       `at the restore point ${point.anchor.id}, ${project} had a volume that has been deleted together with its backups. To restore the rest, and start with that volume empty, add --id ${point.anchor.id}`,
+    );
+  const unmigrated = point === undefined || id !== undefined ? [] : listUnmigrated(view, point);
+  if (unmigrated.length > 0)
+    throw new ServiceError(
+      `no backup of ${unmigrated.map(formatName).join(", ")} has the migration of that time. Choose a complete point from fleetctl backup list ${project}, or add --id ${point?.anchor.id} and afterwards run the migration with fleetctl run`,
     );
   if (point !== undefined) return point;
   const until = atMs === undefined ? "" : ` up to ${formatTime(atMs)}`;

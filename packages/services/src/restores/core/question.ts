@@ -6,7 +6,13 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { IN_TRANSIT } from "../../backups/core/code.ts";
 import { isLogVolume } from "../../backups/core/log-volumes.ts";
 import { findLastBackup, type Selection } from "../../backups/core/moments.ts";
-import { findNewestPoint, isComplete, type RestorePoint } from "../../backups/core/points.ts";
+import {
+  findNewestPoint,
+  isComplete,
+  listPoints,
+  listUnmigrated,
+  type RestorePoint,
+} from "../../backups/core/points.ts";
 import { HOUR_MS } from "../../backups/core/policy.ts";
 import { measureSelections } from "../../backups/core/recoverable.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
@@ -16,8 +22,24 @@ import { formatName } from "../../backups/core/usage.ts";
 const LOSS_MAX_MS = HOUR_MS;
 
 /** Returns the choice that the operator has to make before a recovery uses a point, if there is one. */
-export const describeQuestion = (view: ServiceView, point: RestorePoint, atMs: number): string | undefined =>
-  describeIncompletePoint(view, point, atMs) ?? describeUnfinishedDeploy(view, point, atMs);
+export function describeQuestion(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
+  const questions = [describeIncompletePoint, describeUnfinishedDeploy, describeMissingMigration];
+  return questions.map((describe) => describe(view, point, atMs)).find((question) => question !== undefined);
+}
+
+/** A log reaches the new release at once, but a second database does so only with its next backup. */
+function describeMissingMigration(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
+  const { project } = point.release;
+  const lagging = listUnmigrated(view, point).map(formatName).join(", ");
+  const complete = lagging === "" ? undefined : listPoints(view, project, atMs).findLast(isComplete);
+  if (complete === undefined) return undefined;
+  const command = `fleetctl backup restore ${project} --id`;
+  return (
+    `${project} has backups up to ${formatInstant(point.atMs)}, but no backup of ${lagging} has the migration of that time. ` +
+    `To keep the newest data, run: ${command} ${point.anchor.id}, and afterwards run the migration with fleetctl run. ` +
+    `To return all volumes and the code to ${formatInstant(complete.atMs)}, run: ${command} ${complete.anchor.id}`
+  );
+}
 
 /** The backups from the middle of a deploy belong to no point, and a deploy can stay paused for days. */
 function describeUnfinishedDeploy(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
