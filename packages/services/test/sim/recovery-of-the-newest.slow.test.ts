@@ -1,7 +1,8 @@
 // Which of several backups, logs and copies a recovery chooses.
 
 import { describe, expect, it, onTestFinished } from "vitest";
-import { DAY_MS, HOUR_MS } from "../../src/backups/core/policy.ts";
+import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
@@ -64,6 +65,30 @@ describe("a recovery takes the newest data", () => {
     await pass(6);
     expect(await problems()).not.toContain("recoverable only");
     expect((await recover(shop)).plan).toMatch(/^shop returns to the restore point \w+ of 2026-/);
+  });
+
+  it("with its release, although the clock was ahead during an earlier deploy", async () => {
+    const { shop, sim, pass } = await start();
+    await sim.skip(DAY_MS);
+    await shop.deploy(describeShop(2, undefined, LOGGED));
+    await sim.skip(-DAY_MS);
+    await pass(3);
+    await shop.deploy(describeShop(3, undefined, LOGGED));
+    await sim.skip(3 * HOUR_MS);
+    await pass(3);
+    expect(await (await recover(shop)).user.listRunning("web")).toEqual(["v3"]);
+  });
+
+  it("although the clock was ahead during a restore", async () => {
+    const { shop, sim, pass, now } = await start();
+    const atMs = now() - MINUTE_MS;
+    await sim.skip(DAY_MS);
+    await shop.restore({ volume: "shop-db", atMs });
+    await sim.skip(-DAY_MS);
+    await pass(3);
+    await sim.skip(3 * HOUR_MS);
+    await pass(3);
+    expect(findRecoverableMs(sim.view, sim.volume("shop_db"))).toBeGreaterThan(now() - 2 * MINUTE_MS);
   });
 
   it("after the log has been turned off", async () => {

@@ -8,6 +8,7 @@ import { isConsistent } from "./moments.ts";
 import { DAY_MS, WEEK_MS } from "./policy.ts";
 import { listBases } from "./shipping.ts";
 import { listStretches, selectCover } from "./stretches.ts";
+import { isTimelineCurrent } from "./timeline.ts";
 
 /** Returns the first backup of a series of which the state only knows the base. */
 function createShipment(
@@ -38,13 +39,13 @@ function limitEnd({ atMs }: LogEnd, replaced: VolumeRecord["replaced"]): number 
 }
 
 /** Lets the last backup of a series stand for those that have replaced it. */
-function extend(view: ServiceView, { replaced }: VolumeRecord, last: Backup, end: LogEnd | undefined): Backup {
+function extend(view: ServiceView, volume: VolumeRecord, last: Backup, end: LogEnd | undefined): Backup {
   const log = last.log && { ...last.log, isOpen: true, isFound: end === undefined ? last.log.isFound : true };
-  const atMs = end === undefined ? last.atMs : limitEnd(end, replaced);
+  const atMs = end === undefined ? last.atMs : limitEnd(end, volume.replaced);
   if (end === undefined || atMs <= last.atMs) return { ...last, log };
   // Other code may have run since, which only the timeline knows.
   const project = last.stamp?.release && view.get("saved", last.stamp.release)?.project;
-  const hasTimeline = project !== undefined && view.get("timeline", project) !== undefined;
+  const hasTimeline = project !== undefined && isTimelineCurrent(view, project, volume, last);
   return { ...last, log, atMs, stamp: hasTimeline ? { lineage: end.series } : last.stamp };
 }
 

@@ -46,10 +46,10 @@ export const isConsistent = ({ inconsistency }: Backup): boolean => inconsistenc
 const RETURNS_MAX = 50;
 
 /** Clocks may differ by this much without being wrong. */
-const SKEW_MS = 10 * 60_000;
+export const SKEW_MS = 10 * 60_000;
 
 /** Leaves out the backups that claim to be newer than one that was made after them. One of the clocks was wrong. */
-function dropMisdated(backups: readonly Backup[]): Backup[] {
+export function dropMisdated(backups: readonly Backup[]): Backup[] {
   const inOrder: Backup[] = [];
   let limitMs = Infinity;
   for (const backup of backups.toReversed()) {

@@ -1,11 +1,12 @@
 // When a project with a log has run which release. The log goes on through deploys, so this is recorded beside it.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Period, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Backup, Period, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { findHash, readOwn } from "../../core/catalog.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { findProject, listDependents, readCode } from "./code.ts";
 import { isLogVolume } from "./log-volumes.ts";
+import { dropMisdated } from "./moments.ts";
 import { DAY_MS, MINUTE_MS } from "./policy.ts";
 import { readStamp } from "./stamps.ts";
 import { listStretches } from "./stretches.ts";
@@ -23,7 +24,7 @@ const SHORT_KEPT_MS = 2 * DAY_MS;
 /** Returns the periods that the backups of a log vouch for. They are all that version 0.6.0 has recorded. */
 function listStamped(log: VolumeRecord): Period[] {
   const periods: Period[] = [];
-  for (const { log: span, stamp, atMs } of log.backups)
+  for (const { log: span, stamp, atMs } of dropMisdated(log.backups))
     if (span !== undefined && stamp?.release !== undefined)
       periods.push({ release: stamp.release, fromMs: span.fromMs, untilMs: atMs });
   return periods;
@@ -70,11 +71,19 @@ export function findRecordedPeriod(
 ): Period | undefined {
   const periods = listPeriods(view, project, log);
   const period = periods.find((one) => contains(one, atMs)) ?? periods.findLast(({ fromMs }) => fromMs <= atMs);
-  // While a server of version 0.6.0 leads, the timeline stands still.
+  // The timeline stands still while a server of version 0.6.0 leads, and after the clock has been ahead.
   const stamped = listStamped(log).find((one) => contains(one, atMs));
   if (period === undefined || stamped === undefined || !contains(period, atMs)) return period;
   const readSavedCode = ({ release }: Period) => view.get("saved", release)?.volumes[log.id];
   return readSavedCode(stamped) === readSavedCode(period) ? period : stamped;
+}
+
+/** Reports whether the timeline of a project has kept up with a backup of its log. See `findRecordedPeriod`. */
+export function isTimelineCurrent(view: ServiceView, project: string, log: VolumeRecord, backup: Backup): boolean {
+  const periods = view.get("timeline", project)?.periods;
+  const period = periods?.find((one) => contains(one, backup.atMs));
+  if (period === undefined) return periods !== undefined;
+  return view.get("saved", period.release)?.volumes[log.id] === backup.stamp?.code;
 }
 
 /**

@@ -10,8 +10,10 @@ import { isWithin, listStatePaths } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
+import { SKEW_MS } from "./moments.ts";
 import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
 import { listHolding, readPhase } from "./queue.ts";
+import { readLineage } from "./stamps.ts";
 import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import {
@@ -149,6 +151,7 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     writers: writers.length > 0 ? writers : undefined,
     isOnlyRead: isOnlyRead(view, volume, users) || undefined,
     awaitsService: users.length > 0 || volume.isRemoved ? undefined : volume.awaitsService,
+    replaced: correctReplacement(situation, volume),
     scheduledMs: schedule && (volume.scheduledMs ?? nowMs),
     unscheduledMs: volume.unscheduledMs ?? (isUnsaved ? nowMs : undefined),
     loggedMs: findLoggedSet(view, volume)?.log.id === volume.id ? (volume.loggedMs ?? nowMs) : undefined,
@@ -163,6 +166,18 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
         }),
     ...(isAbandoned ? { isRemoved: true, isLost: undefined, incoming: undefined } : {}),
   };
+}
+
+/**
+ * A clock that was ahead has dated a restore to the future, so all backups until then would count as given up. A backup
+ * of the restored data proves that the restore was earlier.
+ */
+function correctReplacement({ view, nowMs }: Situation, volume: VolumeRecord): VolumeRecord["replaced"] {
+  const { replaced, backups } = volume;
+  if (replaced === undefined || replaced.atMs <= nowMs + SKEW_MS) return replaced;
+  const lineage = readLineage(view, volume);
+  const first = backups.find(({ stamp, atMs }) => stamp?.lineage === lineage && atMs <= nowMs);
+  return first === undefined ? replaced : { ...replaced, atMs: first.atMs - 1 };
 }
 
 /** A unit without a file keeps what it has last had. */
