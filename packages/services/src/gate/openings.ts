@@ -220,7 +220,7 @@ function limitByRenamed(
 /**
  * Returns the rules that limit a service which returns to a host. These are the rules that it last had there, those of
  * the hosts that have replaced it, and the restrictions that its other hosts have gained. A user who was removed
- * meanwhile must not return through another name. The rules of each destroyed service are a further, separate limit.
+ * meanwhile must not return through another name. The rules of other services are further, separate limits.
  */
 function listFormerRules(next: NextState, before: Ingress, returning: HostRule): (Place & Access)[][] {
   const { view } = next;
@@ -237,7 +237,8 @@ function listFormerRules(next: NextState, before: Ingress, returning: HostRule):
   const successors = listSuccessors(view, { name: service, runtime }, next.consent.together ?? []);
   // A successor that still has this host has not renamed it.
   const renamers = successors.filter(({ hosts }) => !hosts.some((one) => one.host === host && one.prefix === ""));
-  const replaced = [...replacements, ...renamers.flatMap(({ hosts }) => hosts)].filter(isReplaced);
+  const ofRenamers = renamers.flatMap(({ hosts }) => hosts);
+  const replaced = [...replacements, ...ofRenamers].filter(isReplaced);
   const isStricter = (rule: Place & Access) =>
     rule.host !== host && !isReplaced(rule) && exceeds(resolveAccess(rules, rule), rule);
   const gained = (record === undefined ? remembered : present).filter(isStricter);
@@ -247,7 +248,7 @@ function listFormerRules(next: NextState, before: Ingress, returning: HostRule):
     const isBelow = (rule: Place) => listEnclosing([returning], rule).length > 0;
     return destroyed.hosts.filter((rule) => (isSuccessor ? rule.host === host : isBelow(rule)));
   });
-  return [[...onHost, ...replaced, ...gained], ...ofDestroyed];
+  return [[...onHost, ...replaced, ...gained], ofRenamers.filter(isStricter), ...ofDestroyed];
 }
 
 /** Untried code does not get its new paths yet, but their lists are the last that the user has asked for. */
