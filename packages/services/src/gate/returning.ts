@@ -3,7 +3,13 @@
 
 import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Exposure, type ReleasedService, ServiceError, type Spec } from "@keelson/service-records/schemas";
+import {
+  type Exposure,
+  isOwnNetwork,
+  type ReleasedService,
+  ServiceError,
+  type Spec,
+} from "@keelson/service-records/schemas";
 import { isPartOf, listStoredReleases } from "../core/catalog.ts";
 import { listMembers } from "../core/history.ts";
 import type { Proposal } from "../core/proposal.ts";
@@ -117,7 +123,11 @@ export function keepHostsClosed(spec: Spec, last: Exposure): Spec {
 export function checkSuccessorNetworks(next: NextState, service: Service, last: Exposure): void {
   const { together = [], orphans = [] } = next.consent;
   const replaced = listSuccessors(next.view, service, together).filter((one) => orphans.includes(one.service));
-  const moved = replaced.find(({ networks }) => networks && JSON.stringify(networks) !== JSON.stringify(last.networks));
+  // A successor in the default network needs no protection, unless it has left a network of other projects.
+  const wasShared = last.networks?.some((network) => !isOwnNetwork(service.runtime.project, network)) === true;
+  const hasMoved = ({ networks }: Exposure) =>
+    networks === undefined ? wasShared : JSON.stringify(networks) !== JSON.stringify(last.networks);
+  const moved = replaced.find(hasMoved);
   if (moved !== undefined)
     throw new ServiceError(
       `${service.name} would replace ${moved.service}, but in other networks, and only a deploy changes networks. Deploy the earlier files instead, or destroy ${moved.service} first`,

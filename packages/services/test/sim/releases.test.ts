@@ -260,6 +260,13 @@ it("refuses to undo a rename whose successor has moved to another network", asyn
   await expect(rollBack()).rejects.toThrow("shop-web would replace shop-worker, but in other networks");
 });
 
+it("refuses to undo a rename whose successor has left a shared network", async () => {
+  const networks = [{ name: "shop_default" }, { name: "shared" }];
+  const { user, finish, rollBack } = await start([web(1, { network: "bridge", networks })]);
+  await finish(user.deploy([worker(2, { hosts: [ROOT], network: "bridge" })], { isPruning: true }));
+  await expect(rollBack()).rejects.toThrow("shop-web would replace shop-worker, but in other networks");
+});
+
 it("does not report a rollback that cannot repair the networks of a failed deploy", async () => {
   const file = (version: number, more: Partial<FileService> = {}) => [
     web(version, { network: "bridge", after: ["worker"], ...more }),
