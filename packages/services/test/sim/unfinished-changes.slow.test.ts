@@ -1,5 +1,6 @@
 // Commands that would leave code without its data, because another change is unfinished or cannot be taken back.
 import { expect, it } from "vitest";
+import { HOUR_MS } from "../../src/backups/core/policy.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
 import { start } from "./shop-stories.ts";
 
@@ -37,4 +38,18 @@ it("asks before a restore starts earlier code on a migrated database that has no
   await pass(1);
   await shop.deploy(describeShop(2, undefined, db));
   await expect(shop.restore({ atMs })).rejects.toThrow("may not understand what shop-migrate has done to it");
+});
+
+it("undoes a restore to the code that was still starting on the data", async () => {
+  const { shop, sim, operator } = await start({});
+  sim.onProbe = (unit) => (unit.startsWith("shop-db") ? "nothing listens" : undefined);
+  await operator.deploy(describeShop(1, undefined, { version: 2, image: "db:2" }));
+  await sim.fleet.until("the deploy has paused", () => sim.view.get("service", "shop-db")?.phase === "paused", HOUR_MS);
+  await operator.call("restoreBackup", { volume: "shop" });
+  await sim.fleet.until("the database has stopped", () => sim.view.get("restore", "shop")?.phase === "releasing");
+  sim.onProbe = () => undefined;
+  await shop.settle();
+  expect(await operator.listRunning("db")).toEqual(["v1"]);
+  await shop.restore({}, "undoVolume");
+  expect(await operator.listRunning("db")).toEqual(["v2"]);
 });

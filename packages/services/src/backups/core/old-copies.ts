@@ -7,7 +7,7 @@ import { findParent } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
 import { isConsistent } from "./moments.ts";
 import { isAwaitingReplay } from "./replay.ts";
-import { findSavedRelease } from "./saved.ts";
+import { findReleaseOfFiles } from "./saved.ts";
 
 /** Returns the id by which users choose a copy. The copies that the restore of a project has left share one. */
 export const identifyCopy = ({ restore, operation }: OldCopy): string => restore ?? operation;
@@ -41,7 +41,7 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
   if (parent !== undefined)
     return { ...facts, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
   const project = findProject(view, volume);
-  return { ...facts, release: project && findSavedRelease(view, project) };
+  return { ...facts, release: project && findReleaseOfFiles(view, project) };
 }
 
 /**

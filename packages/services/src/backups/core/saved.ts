@@ -5,6 +5,7 @@ import type { SavedRelease, SavedService, ServiceRecord, Spec } from "@keelson/s
 import { contentsOf } from "@keelson/service-records/schemas";
 import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
+import { isWaitingForData } from "../../core/progress.ts";
 import { findProject, findSpecOfData, hashCode, hashValue } from "./code.ts";
 import { listOpenRestores } from "./holds.ts";
 
@@ -54,10 +55,10 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
 }
 
 /** Returns what a project runs now. */
-export function draftRelease(view: ServiceView, project: string): ReleaseDraft {
+export function draftRelease(view: ServiceView, project: string, findSpec = findSpecOfData): ReleaseDraft {
   const declared = listStoredReleases(view, project).at(-1)?.services ?? {};
   const services = listMembers(view, project).flatMap((record) => {
-    const spec = findSpecOfData(record);
+    const spec = findSpec(record);
     return spec === undefined ? [] : draftService(record, spec, readOwn(declared, record.name)?.dependsOn);
   });
   const secrets = services.flatMap(({ draft: { runtime, settings } }) => {
@@ -88,13 +89,25 @@ export function findSavedRelease(view: ServiceView, project: string): string | u
   return view.get("saved", name) === undefined ? undefined : name;
 }
 
+/** New code that is still starting on a volume may have migrated it. A backup is from before that, but the volume is not. */
+const findSpecOfFiles = (record: ServiceRecord): Spec | undefined =>
+  isWaitingForData(record) ? record.wanted : findSpecOfData(record);
+
+/** Like `findSavedRelease`, for the files that a restore sets aside, and to which an undo returns. */
+export function findReleaseOfFiles(view: ServiceView, project: string): string | undefined {
+  const { name } = draftRelease(view, project, findSpecOfFiles);
+  return view.get("saved", name) === undefined ? undefined : name;
+}
+
 /** Returns the present state of each project that has backups turned on, or is being restored. */
 export function listCurrentDrafts(view: ServiceView): ReleaseDraft[] {
   const projects = [...view.all("volume").values()].flatMap(
     (volume) => (volume.scheduledMs === undefined ? undefined : findProject(view, volume)) ?? [],
   );
   const restored = listOpenRestores(view).map(({ project }) => project);
-  return Array.from(new Set([...projects, ...restored]), (project) => draftRelease(view, project));
+  const drafts = Array.from(new Set([...projects, ...restored]), (project) => draftRelease(view, project));
+  const ofFiles = restored.map((project) => draftRelease(view, project, findSpecOfFiles));
+  return [...drafts, ...ofFiles.filter(({ name }) => !drafts.some((one) => one.name === name))];
 }
 
 /** Returns the saved releases that nothing needs any more. */

@@ -6,7 +6,7 @@ import { listRecoveryChoices, listReturning } from "../../backups/core/holds.ts"
 import { isConsistent } from "../../backups/core/moments.ts";
 import { isOlder, MINUTE_MS } from "../../backups/core/policy.ts";
 import { canCancel, readPhase } from "../../backups/core/queue.ts";
-import { findSavedRelease } from "../../backups/core/saved.ts";
+import { findReleaseOfFiles } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
 import { type Situation, Transaction } from "../../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../../backups/core/usage.ts";
@@ -104,7 +104,7 @@ function awaitData(step: Step): void {
   if (children.some((child) => readPhase(child) !== "wait")) return;
   const waitedMs = step.nowMs - Math.max(...children.map(({ phaseMs = 0 }) => phaseMs));
   if (findRunningJob(view, restore) !== undefined && Math.abs(waitedMs) < JOB_WAIT_MS) return;
-  const previous = findSavedRelease(view, project);
+  const previous = findReleaseOfFiles(view, project);
   if (previous === undefined && listMembers(view, project).length > 0) return;
   // A deploy that is being planned must see the hold.
   change.putSingle("serial", {});
