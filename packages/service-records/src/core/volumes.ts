@@ -139,7 +139,12 @@ export const VolumeRecord = z.object({
   checkedMs: number.optional(),
   /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
   replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true, restoredMs: true })
-    .extend({ operation: text, atMs: number })
+    .extend({
+      operation: text,
+      atMs: number,
+      /** The time of the data that it has got, from a backup or an old copy. Missing after an import, and in version 0.6.0. */
+      dataMs: number.optional(),
+    })
     .optional(),
   /** The earlier values of `replaced` that have given up some of its backups, each with the time of the next one. */
   earlierReturns: z.array(z.object({ lastBackupMs: number, atMs: number, untilMs: number })).optional(),

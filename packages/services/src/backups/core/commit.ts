@@ -61,7 +61,8 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
     };
     const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(view, operation, volume) ?? nowMs;
     const restoredMs = returning?.restoredMs ?? findRestoredMs(operation, volume);
-    const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs };
+    const dataMs = restoredMs ?? returning?.atMs;
+    const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs, dataMs };
     const oldCopies = kind === "move" ? volume.oldCopies : keepUnsavedMoves(volume);
     return {
       machineId: targetId,

@@ -14,9 +14,11 @@ import { type Circumstances, type Plan, planRelease, type ReleaseOptions } from 
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { hashUnitFile } from "../spec.ts";
-import { applyProposal, type Edit, liftStop, withoutOptions } from "../steps.ts";
+import { addRevision, applyProposal, type Edit, liftStop, withoutOptions } from "../steps.ts";
+import { explainRepetition } from "../undone-migrations.ts";
 
 export interface DeployOptions extends Circumstances, Omit<Consent, "isForced">, ReleaseOptions {
+  readonly together?: readonly Proposal[];
   /** Default: a deploy without options, in one transaction. */
   readonly command?: Command;
   /** Set for a deploy of files. */
@@ -38,7 +40,7 @@ export function planDeploy(view: ServiceView, proposals: readonly Proposal[], op
   const releases = new ReleaseDrafts(view, command, nowMs);
   const changes = proposals.map((proposal) => {
     const release = proposal.isOneOff ? undefined : releases.numberOf(proposal.runtime.project);
-    return deployService({ next, nowMs, findZone, origin: "deploy", release }, proposal, options);
+    return deployService({ next, nowMs, findZone, origin: "deploy", release }, proposal, { ...options, together });
   });
   return planRelease(next, releases, changes, options);
 }
@@ -51,11 +53,13 @@ function checkDistinct(proposals: readonly Proposal[]): void {
 function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): Change {
   const { next } = edit;
   const { name } = proposal;
-  const { range, mayRevert = true, sender, cluster } = options;
+  const { range, mayRevert = true, sender, cluster, together = [] } = options;
   const old = next.find(name) ?? findPruned(next.view, proposal);
   if (old?.isOneOff === true) return repeatOneOff(next, proposal);
   createIfMissing(next, proposal, range);
-  const change = applyProposal(edit, proposal, liftStop(edit, name));
+  const ofData = explainRepetition(next.view, proposal, together);
+  const apply = ofData.length > 0 ? addRevision : applyProposal;
+  const change = apply(edit, proposal, [...liftStop(edit, name), ...ofData]);
   if (isEffective(change)) next.put({ ...withoutOptions(next.get(name)), mayRevert, after: [] });
   // The file asks for exactly what the gate had kept, so those settings are the service's own now.
   const isAdopted = change.kind === "unchanged" && next.get(name).wanted.amendments !== undefined;
