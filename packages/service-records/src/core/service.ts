@@ -194,6 +194,8 @@ export const ServiceRecord = z.object({
   proven: z.int().optional(),
   /** The replicas of the wanted and the good revision that have ended for good. */
   ended: z.array(EndedReplica).optional(),
+  /** For a global service with volumes: the number of its replica on each machine, which is part of their names. */
+  indexes: z.record(z.string(), z.int()).optional(),
   mayRevert: z.boolean(),
   isReverted: z.boolean(),
   /** Whether replicas may exit in this deploy while the rest of their project starts. */

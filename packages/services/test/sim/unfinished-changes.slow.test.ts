@@ -1,6 +1,6 @@
 // Commands that would leave code without its data, because another change is unfinished or cannot be taken back.
-import { expect, it } from "vitest";
-import { HOUR_MS } from "../../src/backups/core/policy.ts";
+import { assert, expect, it } from "vitest";
+import { HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
 import { start } from "./shop-stories.ts";
 
@@ -52,4 +52,24 @@ it("undoes a restore to the code that was still starting on the data", async () 
   expect(await operator.listRunning("db")).toEqual(["v1"]);
   await shop.restore({}, "undoVolume");
   expect(await operator.listRunning("db")).toEqual(["v2"]);
+});
+
+it("gives the replicas of a global service their own volumes again after a stop", async () => {
+  const { shop, sim, operator } = await start({});
+  const queue = { name: "queue", version: 1, replicas: 1, isGlobal: true, text: "StateDirectory=queue" };
+  const listPlaces = () =>
+    sim.fleet.machines.map(({ manager }) => manager.running().find((unit) => unit.startsWith("shop-queue@")));
+  const idle = sim.fleet.machines.find(({ manager }, index) => index > 0 && manager.running().length === 0);
+  assert(idle !== undefined, "a machine has nothing to do");
+  idle.kill();
+  await sim.fleet.run(2 * MINUTE_MS);
+  await shop.deploy([...describeShop(1), queue]);
+  idle.startFleetd();
+  await sim.fleet.until("all machines have a replica", () => !listPlaces().includes(undefined), HOUR_MS);
+  const before = listPlaces();
+  for (const call of ["stopProject", "startProject"] as const) {
+    await operator.call(call, {}, "shop");
+    await sim.fleet.run(2 * MINUTE_MS);
+  }
+  expect(listPlaces()).toEqual(before);
 });

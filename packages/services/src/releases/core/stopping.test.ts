@@ -63,10 +63,10 @@ it("ends the run of a job, and starts none for a new secret", () => {
   expect(record).toMatchObject({ phase: "deployed", runs: [{ end: { atMs: 5, failure: "was stopped" } }] });
 });
 
-it("gives the replicas of a global service the numbers under which their volumes are pinned", () => {
+it("gives the replicas of a global service the numbers that they have had on their machines", () => {
   const cluster = new TestCluster().setMachine("m2").setMachine("m3");
   cluster.deploy(propose({ isGlobal: true, replicas: 1, text: "StateDirectory=web" }));
-  cluster.pin("web@1.service", ["/var/lib/web"], "m3").pin("web@3.service", ["/var/lib/web"], "m1");
+  cluster.update({ indexes: { m3: 1, absent: 2, m1: 3 } });
   const positions = positionsOf(observe(cluster.view, cluster.read()));
-  expect(positions.map(({ boundTo, index }) => `${boundTo} ${index}`).sort()).toEqual(["m1 3", "m2 2", "m3 1"]);
+  expect(positions.map(({ boundTo, index }) => `${boundTo} ${index}`).sort()).toEqual(["m1 3", "m2 4", "m3 1"]);
 });

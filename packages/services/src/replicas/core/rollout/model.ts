@@ -63,8 +63,6 @@ export interface Observation {
   readonly predecessors: readonly { readonly unit: UnitName; readonly desired: string; readonly isStopped: boolean }[];
   /** Live machines with the required metadata. Only for a global service and during a drain. */
   readonly machines: readonly MachineId[];
-  /** For a global service: the number of the replica whose volumes are on a machine. */
-  readonly pinnedIndexes?: ReadonlyMap<MachineId, number>;
   /** Whether a machine has just fallen silent or returned, so that a surge replica without a machine may soon get one. */
   readonly areMachinesUnsettled?: boolean;
   /** In a restored cluster, the scheduled runs until this time belong to the original one. */

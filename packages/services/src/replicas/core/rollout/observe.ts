@@ -78,7 +78,6 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     isDoubtful: record.phase === "deploying" && isCanaryDoubtful(record, readReports(view).get(name)),
     errorRate:
       record.phase === "deploying" ? compareRevisions(record, replicas, readReports(view).get(name)) : undefined,
-    pinnedIndexes: wanted.runtime.isGlobal && wanted.hasVolumes ? findPinnedIndexes(view, name) : undefined,
     stopping,
     predecessors,
     machines:
@@ -90,15 +89,6 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
       dependencies.find(({ hasStarted }) => !hasStarted) ??
       dependencies[0],
   };
-}
-
-function findPinnedIndexes({ fleet }: ServiceView, service: string): Map<string, number> {
-  return new Map(
-    [...fleet.pins()].flatMap(([unit, { machineId }]) => {
-      const replica = parseReplicaUnit(unit);
-      return replica?.service === service ? [[machineId, replica.index] as const] : [];
-    }),
-  );
 }
 
 /** Also counts replicas that have been removed, until their machines have stopped them. */

@@ -6,6 +6,9 @@ import { calculateMinAvailable, mayServe, mayStop } from "./budget.ts";
 import { type Action, isProven, type Observation, type Replica } from "./model.ts";
 import { isSpare } from "./spares.ts";
 
+/** The number of machines without a replica whose numbers a global service remembers. */
+const ABSENT_MAX = 100;
+
 /** A replica that should exist. */
 export interface Position {
   readonly index: number;
@@ -14,7 +17,7 @@ export interface Position {
 }
 
 /** Returns the replicas that a service should have, without the surge replica. */
-export function positionsOf({ record, replicas, machines, pinnedIndexes }: Observation): Position[] {
+export function positionsOf({ record, replicas, machines }: Observation): Position[] {
   if (!record.wanted.runtime.isGlobal) {
     const byIndex = new Map(replicas.map((replica) => [replica.index, replica]));
     return Array.from({ length: record.wanted.settings.replicas }, (_, i) => ({
@@ -30,17 +33,27 @@ export function positionsOf({ record, replicas, machines, pinnedIndexes }: Obser
   const positions: Position[] = kept.map((replica) => ({ index: replica.index, boundTo: replica.boundTo, replica }));
   const used = new Set(replicas.map(({ index }) => index));
   const vacant = machines.filter((id) => !kept.some((replica) => replica.boundTo === id));
-  // After a stop, a replica must get the number under which its volumes are pinned to its machine.
-  const returning = new Map(
-    [...(pinnedIndexes ?? [])].filter(([id, pinned]) => vacant.includes(id) && !used.has(pinned)),
-  );
-  for (const pinned of returning.values()) used.add(pinned);
+  // After a stop, a replica must get the number under which its machine has its volumes.
+  const known = Object.entries(record.indexes ?? {});
+  const returning = new Map(known.filter(([id, own]) => vacant.includes(id) && !used.has(own)));
+  for (const [, own] of known) used.add(own);
   let index = 1;
   for (const boundTo of vacant) {
     while (used.has(index)) index++;
     positions.push({ index: returning.get(boundTo) ?? index++, boundTo, replica: undefined });
   }
   return positions;
+}
+
+/** Returns the record of a global service with the numbers of its new replicas, or undefined if it has them all. */
+export function noteIndexes({ record, replicas }: Observation): ServiceRecord | undefined {
+  const { wanted, indexes = {} } = record;
+  if (!wanted.runtime.isGlobal || !wanted.hasVolumes) return undefined;
+  const present = new Map<string, number>();
+  for (const { boundTo, index } of replicas) if (boundTo !== undefined) present.set(boundTo, index);
+  if ([...present].every(([id, index]) => indexes[id] === index)) return undefined;
+  const absent = Object.entries(indexes).filter(([id]) => !present.has(id));
+  return { ...record, indexes: Object.fromEntries([...absent.slice(-ABSENT_MAX), ...present]) };
 }
 
 /** Reports whether a position need not be ready: a replica of a global service stops while its machine is drained. */

@@ -4,7 +4,7 @@ import { CONFIRM_MS } from "../error-rates/compare.ts";
 import { noteEnds } from "./ends.ts";
 import { findFailure, findStarting } from "./failure.ts";
 import { type Action, isProven, isSettled, type Observation, readMinReadyMs, type Step, type Timers } from "./model.ts";
-import { isSuspended, type Position, positionsOf, replaceReplicas } from "./replace.ts";
+import { isSuspended, noteIndexes, type Position, positionsOf, replaceReplicas } from "./replace.ts";
 import { advance, type RolloutState, readState, settleStopped } from "./states.ts";
 
 /** Time for which a service waits for a dependency in `afterStart` that runs but is not ready. */
@@ -48,7 +48,7 @@ function stayStopped({ record, replicas, isStillNeeded }: Observation): Step {
 /** Moves the replicas towards the wanted revision. The first stage that has something to do or to wait for decides the step. */
 function converge(seen: Observation, timers: Timers): Step {
   const positions = positionsOf(seen);
-  const noted = noteEnds(seen, positions);
+  const noted = noteEnds(seen, positions) ?? noteIndexes(seen);
   if (noted !== undefined) return act(noted);
   return (
     awaitDependencies(seen, timers) ??
