@@ -71,6 +71,8 @@ const CopyFacts = z.object({
   lastBackupMs: number.optional(),
   /** The time in its own past to which it was restored, if it has had no backup since. */
   restoredMs: number.optional(),
+  /** The times whose changes it lacks, because a restore or an undo has taken them back. The oldest comes first. */
+  gaps: z.array(z.object({ fromMs: number, untilMs: number })).optional(),
   /** Set if it was restored with a log that no service has replayed yet. */
   isUnreplayed: flag,
   /** The saved release that has run on it. */
@@ -138,13 +140,8 @@ export const VolumeRecord = z.object({
   /** When the last check of its off-site copies began. */
   checkedMs: number.optional(),
   /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
-  replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true, restoredMs: true })
-    .extend({
-      operation: text,
-      atMs: number,
-      /** The time of the data that it has got, from a backup or an old copy. Missing after an import, and in version 0.6.0. */
-      dataMs: number.optional(),
-    })
+  replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true, restoredMs: true, gaps: true })
+    .extend({ operation: text, atMs: number })
     .optional(),
   /** The earlier values of `replaced` that have given up some of its backups, each with the time of the next one. */
   earlierReturns: z.array(z.object({ lastBackupMs: number, atMs: number, untilMs: number })).optional(),

@@ -1,5 +1,5 @@
 import type { ServiceView } from "@keelson/service-records/core";
-import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import type { CopyFacts, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { isData, isWithin } from "../../data/core/volumes.ts";
@@ -13,6 +13,9 @@ import { listAncestors } from "./sources.ts";
 import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findOwner, formatName, isCreated, listPins, listUsers, readVolumes } from "./usage.ts";
+
+/** Bounds the record of a volume. */
+const GAPS_MAX = 10;
 
 /**
  * The one transaction with which a move, a restore, an import or an undo takes effect. Before it the old data counts, and after it only the new data
@@ -61,8 +64,8 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
     };
     const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(view, operation, volume) ?? nowMs;
     const restoredMs = returning?.restoredMs ?? findRestoredMs(operation, volume);
-    const dataMs = restoredMs ?? returning?.atMs;
-    const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs, dataMs };
+    const gaps = listGaps(returning ?? volume.replaced, returning?.atMs ?? restoredMs, nowMs);
+    const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs, gaps };
     const oldCopies = kind === "move" ? volume.oldCopies : keepUnsavedMoves(volume);
     return {
       machineId: targetId,
@@ -133,4 +136,11 @@ function moveUnits({ view }: Situation, change: Transaction, operation: Operatio
     }
     change.schedule(unit, targetId);
   }
+}
+
+/** Returns the gaps of data that goes on now from where it was at `dataMs`. That time is unknown for an import. */
+function listGaps(source: CopyFacts | undefined, dataMs: number | undefined, nowMs: number): CopyFacts["gaps"] {
+  if (dataMs === undefined) return undefined;
+  const earlier = source?.gaps?.filter(({ untilMs }) => untilMs <= dataMs) ?? [];
+  return [...earlier, { fromMs: dataMs, untilMs: nowMs }].slice(-GAPS_MAX);
 }

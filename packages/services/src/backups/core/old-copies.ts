@@ -35,6 +35,7 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
     savedMs: last?.atMs ?? replaced?.savedMs,
     lastBackupMs: last?.atMs ?? replaced?.lastBackupMs,
     restoredMs: last === undefined ? replaced?.restoredMs : undefined,
+    gaps: replaced?.gaps,
     isUnreplayed: (!isLogVolume(volume) && isAwaitingReplay(view, volume)) || undefined,
   };
   const parent = findParent(view, operation);

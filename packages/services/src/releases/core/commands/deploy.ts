@@ -18,7 +18,6 @@ import { addRevision, applyProposal, type Edit, liftStop, withoutOptions } from 
 import { explainRepetition } from "../undone-migrations.ts";
 
 export interface DeployOptions extends Circumstances, Omit<Consent, "isForced">, ReleaseOptions {
-  readonly together?: readonly Proposal[];
   /** Default: a deploy without options, in one transaction. */
   readonly command?: Command;
   /** Set for a deploy of files. */
@@ -40,7 +39,7 @@ export function planDeploy(view: ServiceView, proposals: readonly Proposal[], op
   const releases = new ReleaseDrafts(view, command, nowMs);
   const changes = proposals.map((proposal) => {
     const release = proposal.isOneOff ? undefined : releases.numberOf(proposal.runtime.project);
-    return deployService({ next, nowMs, findZone, origin: "deploy", release }, proposal, { ...options, together });
+    return deployService({ next, nowMs, findZone, origin: "deploy", release }, proposal, options);
   });
   return planRelease(next, releases, changes, options);
 }
@@ -53,11 +52,11 @@ function checkDistinct(proposals: readonly Proposal[]): void {
 function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): Change {
   const { next } = edit;
   const { name } = proposal;
-  const { range, mayRevert = true, sender, cluster, together = [] } = options;
+  const { range, mayRevert = true, sender, cluster } = options;
   const old = next.find(name) ?? findPruned(next.view, proposal);
   if (old?.isOneOff === true) return repeatOneOff(next, proposal);
   createIfMissing(next, proposal, range);
-  const ofData = explainRepetition(next.view, proposal, together);
+  const ofData = explainRepetition(next.view, name, next.consent.together ?? []);
   const apply = ofData.length > 0 ? addRevision : applyProposal;
   const change = apply(edit, proposal, [...liftStop(edit, name), ...ofData]);
   if (isEffective(change)) next.put({ ...withoutOptions(next.get(name)), mayRevert, after: [] });
