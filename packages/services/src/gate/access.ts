@@ -3,6 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import {
   type Exposure,
+  isOwnNetwork,
   ServiceError,
   type ServiceRecord,
   type Settings,
@@ -176,7 +177,13 @@ function keepCallers(spec: Spec, { allowFrom: admitted }: Exposure): Spec {
 }
 
 /** Earlier networks could lift a separation. They could also cut the service off, since the others stay where they are. */
-function keepNetworks(spec: Spec, { networks }: Exposure): Spec {
+function keepNetworks(spec: Spec, { networks: present }: Exposure): Spec {
+  // Within the project, the earlier clients need the earlier aliases.
+  const networks = present?.map((network) => {
+    const earlier = spec.settings.networks?.find(({ name }) => name === network.name);
+    if (earlier === undefined || !isOwnNetwork(spec.runtime.project, network)) return network;
+    return { ...network, aliases: earlier.aliases };
+  });
   if (JSON.stringify(networks) === JSON.stringify(spec.settings.networks)) return spec;
   return amend(spec, { ...spec.settings, networks }, { kept: ["networks"] });
 }

@@ -1,5 +1,5 @@
-// A deploy can remove or rename a service. Earlier code that needs it would then run, but could not do its work.
-import { nameInProject, ServiceError } from "@keelson/service-records/schemas";
+// A deploy can remove a service, or one of its names. Earlier code that calls it would then run, but could not do its work.
+import { nameInProject, ServiceError, type Spec } from "@keelson/service-records/schemas";
 import { findRelease, isPartOf, listStoredReleases, readOwn } from "../core/catalog.ts";
 import { findDependencies } from "../core/dependencies.ts";
 import { type ListDirect, listNeeded } from "../core/graph.ts";
@@ -12,7 +12,7 @@ export function checkRemovedDependencies(next: NextState): void {
   if (next.author === "command" && next.consent.isForced !== true) checkReturn(next);
   if (next.author !== "deploy") return;
   checkUntriedPruning(next);
-  checkDisplaced(next);
+  checkDroppedNames(next);
 }
 
 /** Returns the servers that a service calls. If it waits for a migration, it uses the database of that migration. */
@@ -25,12 +25,32 @@ function listCalled(next: NextState, name: string, listDirect: ListDirect): stri
 const listPresentlyCalled = (next: NextState, name: string): string[] =>
   listCalled(next, name, (one) => findDependencies(next.view, one));
 
-/** Reports whether a service is gone, and no other one of its project has its name as an alias. */
-function isGone(next: NextState, project: string, name: string): boolean {
-  if (isLive(next.find(name))) return false;
+type Named = Pick<Spec, "settings">;
+
+/** Returns the names under which the other services of a project can call one. */
+function listNames(project: string, service: string, { settings }: Named): string[] {
+  const { aliases, localNames = [], networks = [] } = settings;
+  const ofNetworks = networks.flatMap((network) => network.aliases ?? []);
+  const own = nameInProject(project, service);
+  // Every Compose service also has the name that Swarm would give it, whether anybody uses that or not.
+  const chosen = aliases.filter((alias) => alias !== `${project}_${own}`);
+  return [own, ...chosen, ...localNames, ...ofNetworks];
+}
+
+/** Returns a name that some services have had, and that no service of their project has in the next state. */
+function findLostName(
+  next: NextState,
+  project: string,
+  services: readonly string[],
+  findEarlier: (service: string) => Named | undefined,
+): string | undefined {
   const members = next.list().filter((record) => isPartOf(record, project));
-  const aliases = members.flatMap(({ wanted: { settings } }) => [...settings.aliases, ...(settings.localNames ?? [])]);
-  return !aliases.includes(nameInProject(project, name));
+  const present = members.flatMap(({ name, wanted }) => listNames(project, name, wanted));
+  const earlier = services.flatMap((service) => {
+    const named = findEarlier(service);
+    return named === undefined ? [] : listNames(project, service, named);
+  });
+  return earlier.find((name) => !present.includes(name));
 }
 
 function checkReturn(next: NextState): void {
@@ -40,28 +60,36 @@ function checkReturn(next: NextState): void {
     if (!returning.includes(name) || !getsNewCode(record)) continue;
     const releases = listStoredReleases(next.view, runtime.project);
     const release = releases.findLast(({ services }) => findReleasedCode(record, readOwn(services, name)) === code);
-    const called = listCalled(next, name, (one) => readOwn(release?.services ?? {}, one)?.dependsOn);
+    const findEarlier = (service: string) => readOwn(release?.services ?? {}, service);
+    const called = listCalled(next, name, (one) => findEarlier(one)?.dependsOn);
     // It is no worse off if its present version lacks the same service.
-    const excused = [...returning, ...listPresentlyCalled(next, name)];
-    const missing = called.find((one) => !excused.includes(one) && isGone(next, runtime.project, one));
+    const lacking = listPresentlyCalled(next, name).filter((one) => !isLive(next.find(one)));
+    const others = called.filter((one) => !returning.includes(one) && !lacking.includes(one));
+    const missing = findLostName(next, runtime.project, others, findEarlier);
     if (missing !== undefined)
       throw new ServiceError(
-        `this version of ${name} needs ${missing}, which no longer exists. Roll back the whole project, or deploy the earlier files. If it works without ${missing}, add --force`,
+        `this version of ${name} may call ${missing}, but no service has that name any more. Roll back the whole project, or deploy the earlier files. If it works without ${missing}, add --force`,
       );
   }
 }
 
-/** An orphan stops at once if another service needs its volume or its port, and no revert brings it back. */
-function checkDisplaced(next: NextState): void {
-  if (next.pruned.size === 0) return;
+/**
+ * An orphan stops at once if another service needs its volume or its port. A service that stays drops an alias as soon
+ * as its own deploy has ended. No revert of a client brings either back.
+ */
+function checkDroppedNames(next: NextState): void {
   for (const { name, runtime } of next.proposals.values()) {
     const record = next.get(name);
     if (!record.mayRevert || !getsNewCode(record) || !isRunning(record)) continue;
-    const displaced = listPresentlyCalled(next, name).filter((one) => next.pruned.has(one));
-    const missing = displaced.find((one) => isGone(next, runtime.project, one));
+    const called = listPresentlyCalled(next, name);
+    const findEarlier = (service: string) => {
+      const present = next.view.listedService(service);
+      return isLive(present) ? present.wanted : undefined;
+    };
+    const missing = findLostName(next, runtime.project, called, findEarlier);
     if (missing !== undefined)
       throw new ServiceError(
-        `if this deploy fails, the running version of ${name} cannot reach ${missing}, which has to stop first. Keep that name as an alias until the new version runs, or add --no-revert to accept the risk`,
+        `if this deploy fails, the running version of ${name} cannot reach ${missing}, because no service would have that name. Keep it as an alias until the new version runs, or add --no-revert to accept the risk`,
       );
   }
 }

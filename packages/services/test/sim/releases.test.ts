@@ -267,6 +267,26 @@ it("refuses to undo a rename whose successor has left a shared network", async (
   await expect(rollBack()).rejects.toThrow("shop-web would replace shop-worker, but in other networks");
 });
 
+describe("a client that calls another service by an alias", () => {
+  const describeFile = (version: number, alias: string) => {
+    const networks = [{ name: "shop_back", aliases: [alias] }, { name: "shop_default" }];
+    return [web(version, { network: "bridge", after: ["worker"] }), worker(1, { network: "bridge", networks })];
+  };
+
+  it("keeps that alias until its new version runs", async () => {
+    const { user } = await start(describeFile(1, "pg"));
+    await expect(user.deploy(describeFile(2, "store"))).rejects.toThrow("shop-web cannot reach pg");
+  });
+
+  it("gets that alias back in the rollback of its project, and is not rolled back without it", async () => {
+    const { user, finish, read, rollBack } = await start(describeFile(1, "pg"));
+    await finish(user.deploy(describeFile(2, "store"), { mayRevert: false }));
+    await expect(user.call("rollback", {}, "shop-web")).rejects.toThrow("may call pg");
+    await rollBack();
+    expect(read("worker")?.wanted.settings.networks?.[0]?.aliases).toEqual(["pg"]);
+  });
+});
+
 it("does not report a rollback that cannot repair the networks of a failed deploy", async () => {
   const file = (version: number, more: Partial<FileService> = {}) => [
     web(version, { network: "bridge", after: ["worker"], ...more }),
