@@ -120,6 +120,18 @@ describe("a recovery", () => {
     expect(copy.view.get("secret", "key")?.content).toBe(sim.view.get("secret", "key")?.content);
   });
 
+  it("keeps the present secret after the restore of a volume from before its change", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(3);
+    await shop.restore({ volume: "shop_db", atMs });
+    await pass(3);
+    const { sim: copy } = await recover(shop);
+    expect(copy.view.get("secret", "key")?.content).toBe(sim.view.get("secret", "key")?.content);
+  });
+
   it("changes nothing but that secret in the services that use it", async () => {
     const { shop, sim, pass } = await start({});
     const first = sim.view.get("secret", "key")?.content;

@@ -140,7 +140,7 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   const isFromOtherCode = code !== undefined && restored !== undefined && restored.code !== code;
   const project = findProject(view, volume);
   const isProjectRestored = project !== undefined && view.get("restore", project) !== undefined;
-  const isUrgent = isFromOtherCode || isProjectRestored;
+  const isUrgent = isFromOtherCode || isProjectRestored || hasOtherSecrets(situation, volume, restored);
   const isReplaced =
     stamp?.lineage !== readLineage(view, volume) && (isUrgent || isOlder(situation, replaced?.atMs, RETRY_MS));
   // The last backup is no restore point if its release had not been saved yet.
@@ -148,13 +148,13 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   // While it was not in use, another volume may have got the newest restore point, as in an upgrade that was rolled back.
   const hasReturned = code !== undefined && (volume.backups.at(-1)?.atMs ?? Infinity) < scheduledMs;
   const hasOtherCode = code !== undefined && code !== stamp?.code;
-  const isDue = isReplaced || lacksRelease || hasReturned || hasOtherCode || hasOtherSecrets(situation, volume);
+  const isDue = isReplaced || lacksRelease || hasReturned || hasOtherCode || hasOtherSecrets(situation, volume, stamp);
   return code !== IN_TRANSIT && isDue && areUsersReady(situation, volume);
 }
 
 /** A recovery gives a service the secrets of its backup, so a replaced password would return. A log has the change already. */
-function hasOtherSecrets({ view }: Situation, volume: VolumeRecord): boolean {
-  const earlier = volume.backups.at(-1)?.stamp?.release;
+function hasOtherSecrets({ view }: Situation, volume: VolumeRecord, stamp: Backup["stamp"]): boolean {
+  const earlier = stamp?.release;
   const present = readStamp(view, volume).release;
   if (earlier === undefined || present === undefined || earlier === present) return false;
   if (findLoggedSet(view, volume) !== undefined) return false;
