@@ -51,7 +51,7 @@ function describeUnfinishedDeploy(view: ServiceView, point: RestorePoint, atMs: 
     const name = formatName(volume);
     return (
       `${name} has a backup of ${formatInstant(last.atMs)}, but a deploy was unfinished then, so no release is known to fit it. ` +
-      `To return ${project} to before that deploy, run: fleetctl backup restore ${project} --id ${point.anchor.id}. ` +
+      `To restore ${project} without that backup, run: fleetctl backup restore ${project} --id ${point.anchor.id}. ` +
       `To get the newer data as well, then run: fleetctl backup restore ${name} --id ${last.id}`
     );
   }
