@@ -5,7 +5,7 @@ import type { DeploymentRecord, Networked, ServiceRecord } from "@keelson/servic
 import { assert } from "@keelson/types";
 import { nameRelease } from "../core/catalog.ts";
 import type { Proposal } from "../core/proposal.ts";
-import type { DataOptions } from "../data/core/guard.ts";
+import type { DataOptions, Heir } from "../data/core/guard.ts";
 
 /**
  * Who proposes a state. Only a `deploy` may widen access. Any other `command` of a user can be refused, whereas the
@@ -14,7 +14,7 @@ import type { DataOptions } from "../data/core/guard.ts";
 export type Author = "deploy" | "command" | "controller";
 
 /** One of the services of a command. */
-export type Requested = Pick<Proposal, "name" | "options" | "imageConfig" | "dependsOn"> & Networked;
+export type Requested = Heir & Pick<Proposal, "dependsOn"> & Networked;
 
 /** What the user has agreed to. */
 export interface Consent extends DataOptions {

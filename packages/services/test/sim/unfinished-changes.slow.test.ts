@@ -73,3 +73,11 @@ it("gives the replicas of a global service their own volumes again after a stop"
   }
   expect(listPlaces()).toEqual(before);
 });
+
+it("does not hand the volume of a global service to an ordinary one", async () => {
+  const { shop } = await start({});
+  const queue = { name: "queue", version: 1, replicas: 1, text: "StateDirectory=queue" };
+  await shop.deploy([...describeShop(1), { ...queue, isGlobal: true }]);
+  const renaming = shop.deploy([...describeShop(1), { ...queue, name: "jobs" }], { isPruning: true });
+  await expect(renaming).rejects.toThrow("would be left behind, since shop-jobs is not global");
+});

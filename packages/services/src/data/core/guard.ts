@@ -30,7 +30,9 @@ export interface DataOptions {
   readonly isForced?: boolean;
 }
 
-type Heir = Pick<Proposal, "name" | "options" | "imageConfig">;
+export type Heir = Pick<Proposal, "name" | "options" | "imageConfig"> & {
+  readonly runtime: Pick<Proposal["runtime"], "isGlobal">;
+};
 
 interface Loss extends StoredVolume {
   readonly reason: string;
@@ -191,6 +193,10 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
     const writers = together.filter((heir) => writes(heir, volume.path));
     if (writers.length === 0) return { ...volume, reason: "would be left behind" };
     const heirs = writers.filter((writer) => !hasWritten(writer));
+    // No pin leads an ordinary service to the machines on which a global one has its data.
+    const isGlobal = view.get("service", orphan)?.wanted.runtime.isGlobal === true;
+    const single = isGlobal ? heirs.find(({ runtime }) => !runtime.isGlobal) : undefined;
+    if (single !== undefined) return { ...volume, reason: `would be left behind, since ${single.name} is not global` };
     const [reason] = heirs.flatMap((heir) => explainHeirLoss(view, volume, layout, heir) ?? []);
     return reason === undefined ? [] : { ...volume, reason };
   });
