@@ -158,13 +158,13 @@ function hasOtherSecrets({ view }: Situation, volume: VolumeRecord, stamp: Backu
   const present = readStamp(view, volume).release;
   if (earlier === undefined || present === undefined || earlier === present) return false;
   if (findLoggedSet(view, volume) !== undefined) return false;
-  const before = view.get("saved", earlier)?.secrets ?? {};
-  const { services = {}, secrets = {} } = view.get("saved", present) ?? {};
-  const used = listDependents(view, volume).flatMap(({ name }) => readOwn(services, name)?.contents ?? []);
-  const isReplaced = ([name, content]: [string, string]) => ![undefined, content].includes(readOwn(before, name));
-  return Object.entries(secrets)
-    .filter(isReplaced)
-    .some(([, content]) => used.includes(content));
+  // A password can also be in a variable, in a file, or in a secret with a new name.
+  const readContents = (release: string, name: string) =>
+    readOwn(view.get("saved", release)?.services ?? {}, name)?.contents;
+  return listDependents(view, volume).some(({ name }) => {
+    const before = readContents(earlier, name);
+    return before !== undefined && readContents(present, name)?.some((content) => !before.includes(content));
+  });
 }
 
 function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
