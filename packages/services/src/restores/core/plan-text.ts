@@ -14,6 +14,7 @@ import type { Situation } from "../../backups/core/transaction.ts";
 import { formatName } from "../../backups/core/usage.ts";
 import { readOwn } from "../../core/catalog.ts";
 import { readDataSecrets } from "./data-secrets.ts";
+import { describeFileSecrets } from "./file-secrets.ts";
 
 const shorten = (image = "") => image.replace(/(@sha256:\w{12})\w+/, "$1");
 
@@ -125,6 +126,7 @@ export function describePlan(
     ...describeServices(view, release, scope),
     ...(scope.length === 0 ? [] : describeMissingSecrets(view, release)),
     ...describeSecrets(view, readDataSecrets(view, release, choices), secrets),
+    ...describeFileSecrets(view, release, scope),
     ...(scope.length === 0 ? [] : describeDestroyed(view, point)),
     ...(scope.length > 0 && lacksVolume(view, point)
       ? ["WARNING: a volume of this release has been deleted together with its backups, and starts empty"]

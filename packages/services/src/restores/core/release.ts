@@ -23,6 +23,7 @@ import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
 import { formatPlace, listWantedRules } from "../../traffic/core/host-settings.ts";
 import { describeIdle, describeReopened } from "./destroyed.ts";
+import { keepFileSecrets } from "./file-secrets.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
 import { describeMigratedSince } from "./unsaved-data.ts";
@@ -55,7 +56,8 @@ function propose(
       readOwn(view.get("saved", release)?.secrets ?? {}, secret.name) ??
       secret.content,
   }));
-  const lost = [...secrets, ...runtime.files].find(
+  const files = keepFileSecrets(view, service);
+  const lost = [...secrets, ...files].find(
     ({ content }) => !isReadable(view, content) || view.get("content", content) === undefined,
   );
   if (lost !== undefined) throw new ServiceError(`${name} needs ${lost.name}, which the cluster can no longer read`);
@@ -66,7 +68,11 @@ function propose(
   const origin = keptServices.includes(name) ? draftRelease(view, project).release : view.get("saved", release);
   const code = findSavedCode(view, name, readOwn(origin?.services ?? {}, name)?.hash);
   const amendments = markCopies(service.settings, service.copied);
-  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, amendments, ...order }, all);
+  return keepPlace(
+    view,
+    { ...service, image, runtime: { ...runtime, secrets, files }, code, amendments, ...order },
+    all,
+  );
 }
 
 /** Returns the id under which the history of a service knows the saved code, if it still does. */
