@@ -25,6 +25,8 @@ async function rotateSecrets() {
     return sim.view.get("service", "shop-api")?.wanted.runtime.files ?? [];
   };
   const earlier = await deploy("one");
+  await operator.call("runBackup", { volumes: ["shop"] });
+  await shop.settle();
   const atMs = now();
   return { ...story, atMs, earlier, later: await deploy("two") };
 }
