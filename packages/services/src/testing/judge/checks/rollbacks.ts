@@ -116,9 +116,12 @@ export class RollbackCheck implements Check {
     const isClear =
       listServers(now).every(([name]) => isServing(now, name)) && [...now.services.values()].every(isSettled);
     const isFollowed = changes.every(({ command }) => command.verb === "deploy" || command.verb === "rollback");
+    // A release without replicas succeeds at once, but its code can still fail when a later command starts it.
+    const hasFailedSince = typed.length > 1 && [...now.services.values()].some(({ phase }) => phase === "reverted");
+    const isDoubtful = first.answer.isUnchanged || hasFailedSince;
     if (!isClear || !isFollowed) this.#states = [];
     else if (changes.length > 1) this.#learnOverlap(changes, now);
-    else if (hasSucceeded(first, now)) this.#push(first.answer.isUnchanged ? "doubtful" : "successful", now);
+    else if (hasSucceeded(first, now)) this.#push(isDoubtful ? "doubtful" : "successful", now);
     else this.#push(typed.length === 1 ? "failed" : "doubtful", now);
   }
 
