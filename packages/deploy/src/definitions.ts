@@ -8,6 +8,7 @@ import { Attachments, attachServiceFiles } from "./attachments.ts";
 import { attachExtras, attachMounts, attachVariables } from "./container-files.ts";
 import { joinProject } from "./container-network.ts";
 import { type ContainerUnit, convertContainer, listOptions } from "./container-units.ts";
+import { findDataDirectory } from "./data-directory.ts";
 import { DeployError, type DeployHost, reportProblems } from "./host.ts";
 import { Images, type ImagesOptions } from "./image.ts";
 import type { ResolvedImage } from "./image-resolver.ts";
@@ -170,6 +171,7 @@ async function define(
     image,
     imageConfig,
     isImageConfined,
+    dataDirectory: findDataDirectory(spec, attachments.files, imageConfig?.dataDirectory),
     entrypointWords: spec.extras.entrypointWords ?? countEntrypointWords(spec),
     runtime: {
       ...runtime,

@@ -52,6 +52,7 @@ export const SavedService = RevisionRecord.omit({ safeguards: true }).extend({
   imageConfig: ImageConfig.optional(),
   isImageConfined: z.literal(true).optional(),
   entrypointWords: z.int().optional(),
+  dataDirectory: z.string().optional(),
   dependsOn: z.array(name).optional(),
   /** The lists in `settings` that are only copies of inherited ones. See `Spec.amendments`. */
   copied: z.array(CopiedList).optional(),

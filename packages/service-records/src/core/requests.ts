@@ -55,6 +55,8 @@ export const Definition = z.object({
   reliesOnRestarts: z.boolean().optional(),
   /** The number of words in the entrypoint, if the file sets one. In the unit file they are joined with the command, which a one-off job replaces. */
   entrypointWords: z.int().min(0).optional(),
+  /** The value of `PGDATA` that the service gets from its file or from its image, if that is known. */
+  dataDirectory: z.string().max(1_024).optional(),
   /** The ID of the only machine on which its directories already exist. A new service starts there. */
   home: z.string().optional(),
   /** The directories on `home` that the client has filled with the data of each replica. The service runs there, or the deploy is refused. */

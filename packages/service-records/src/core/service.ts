@@ -132,6 +132,8 @@ export const HistoryEntry = z.object({
   archives: z.array(z.string()).optional(),
   /** See `Definition.entrypointWords`. Missing in version 0.4.0. */
   entrypointWords: z.int().optional(),
+  /** See `Definition.dataDirectory`. Missing in version 0.6.0. */
+  dataDirectory: z.string().optional(),
   /** The release of its project that it was made for. Missing in version 0.4.0. */
   release: z.int().optional(),
   /** The kind of command that has created it. A rollback counts as a deploy. Missing in version 0.5.0. */

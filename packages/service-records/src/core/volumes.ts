@@ -105,6 +105,8 @@ const Layout = z.object({
   targets: texts,
   /** The volumes that its image declares. */
   declared: texts,
+  /** See `Definition.dataDirectory`. */
+  dataDirectory: text.optional(),
 });
 export type Layout = z.infer<typeof Layout>;
 

@@ -26,6 +26,8 @@ export interface Proposal {
   readonly isImageConfined?: boolean;
   /** See `Definition.entrypointWords`. */
   readonly entrypointWords?: number;
+  /** See `Definition.dataDirectory`. */
+  readonly dataDirectory?: string;
   /** For the history. Default: what has changed. */
   readonly cause?: string;
   /** The rollouts that it waits for. Default: those of the services that it needs. */

@@ -2,7 +2,7 @@ import type { StateRecord } from "@keelson/fleet";
 import type { HostRule } from "@keelson/proxy/core";
 import type { Parts } from "@keelson/service-records";
 import { explainUnreadable, type ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord } from "@keelson/service-records/schemas";
+import type { HistoryEntry, ServiceRecord } from "@keelson/service-records/schemas";
 import { replicaUnit, SURGE, specsOf } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import type { JobEntity, ServiceEntity } from "../api/entities.ts";
@@ -114,9 +114,7 @@ export function createDescriber(
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
       problems,
-      history: history.map(
-        ({ hash: _hash, code: _code, contents: _contents, entrypointWords: _words, layer: _layer, ...entry }) => entry,
-      ),
+      history: history.map(describeEntry),
     };
   };
 }
@@ -189,4 +187,11 @@ function describeNotes(
     ...describeClosedPaths(record, rules),
   ];
   return notes.length === 0 ? undefined : notes;
+}
+
+/** Returns an entry of a service's history without the fields that only the cluster needs. */
+function describeEntry(entry: HistoryEntry) {
+  const { hash: _hash, code: _code, contents: _contents, layer: _layer, ...rest } = entry;
+  const { entrypointWords: _words, dataDirectory: _directory, ...shown } = rest;
+  return shown;
 }

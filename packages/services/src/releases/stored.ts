@@ -26,10 +26,11 @@ export async function storedProposal(
   const { revision, settings, amendments } = spec;
   const file = await readRevision(parts.registry.store, parts.view, name, revision);
   const { options, container, runtime = spec.runtime } = file;
-  const { image, imageConfig, entrypointWords } = findEntry(service, revision) ?? {};
+  const { image, imageConfig, entrypointWords, dataDirectory } = findEntry(service, revision) ?? {};
   const code = findCode(service, revision);
   // A controller may have reverted the service while the file was being read.
   if (given === undefined && existing(parts, name).wanted.revision !== revision)
     return await storedProposal(parts, name);
-  return { name, options, container, runtime, settings, image, imageConfig, entrypointWords, code, amendments };
+  const facts = { image, imageConfig, entrypointWords, dataDirectory };
+  return { name, options, container, runtime, settings, code, amendments, ...facts };
 }

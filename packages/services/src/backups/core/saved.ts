@@ -24,7 +24,7 @@ const settingsHashes = new WeakMap<Spec, string>();
 function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | undefined) {
   const { name, history } = record;
   const { revision, runtime, settings } = spec;
-  const { image, imageConfig, isImageConfined, entrypointWords, archives } =
+  const { image, imageConfig, isImageConfined, entrypointWords, dataDirectory, archives } =
     history.find((entry) => entry.revision === revision) ?? {};
   const hash = findHash(record, revision) ?? "";
   const copied = spec.amendments?.copied;
@@ -47,6 +47,7 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
       imageConfig,
       isImageConfined,
       entrypointWords,
+      dataDirectory,
       dependsOn,
       copied,
     },

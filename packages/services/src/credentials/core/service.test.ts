@@ -73,6 +73,7 @@ const FIELDS: Record<keyof Definition, "yes" | "only its own"> = {
   advice: "yes",
   after: "only its own",
   afterStart: "only its own",
+  dataDirectory: "yes",
   dependsOn: "only its own",
   entrypointWords: "yes",
   home: "yes",

@@ -30,7 +30,7 @@ export interface DataOptions {
   readonly isForced?: boolean;
 }
 
-export type Heir = Pick<Proposal, "name" | "options" | "imageConfig"> & {
+export type Heir = Pick<Proposal, "name" | "options" | "imageConfig" | "dataDirectory"> & {
   readonly runtime: Pick<Proposal["runtime"], "isGlobal">;
 };
 

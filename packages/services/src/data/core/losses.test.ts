@@ -30,3 +30,16 @@ it("recognizes an image that keeps its data elsewhere in the same volume", () =>
     "in /pg/data instead of /pg",
   );
 });
+
+it.each([
+  ["stays", "/pg", "/pg/data", "nothing is lost"],
+  ["moves together with the volume", "/new", "/new/data", "nothing is lost"],
+  ["is not known", "/pg", undefined, "nothing is lost"],
+  ["changes", "/pg", "/pg/18", "it is in /pg/data, but PGDATA is now /pg/18"],
+  ["stays behind", "/new", "/pg/data", "it is in /new/data, but PGDATA is now /pg/data"],
+])("recognizes a PGDATA that %s", (_, target, dataDirectory, reason) => {
+  const mount = (path: string) => proposalOf({ version: 1, declared: [], mounts: { [path]: "db" } });
+  const layout = readLayout({ ...mount("/pg"), dataDirectory: "/pg/data" }, "web@1.service");
+  const loss = explainLoss({ unit: "web@1.service", path: NAMED }, layout, { ...mount(target), dataDirectory });
+  expect(loss ?? "nothing is lost").toContain(reason);
+});

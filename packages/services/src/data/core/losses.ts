@@ -3,15 +3,17 @@ import { containerMounts, parseUnitName, unnamedVolumeTarget } from "@keelson/un
 import type { Proposal } from "../../core/proposal.ts";
 import { isWithin, listUnnamedTargets, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
 
-export type Revision = Pick<Proposal, "options" | "imageConfig"> & Partial<Pick<Proposal, "image">>;
+export type Revision = Pick<Proposal, "options" | "imageConfig" | "dataDirectory"> & Partial<Pick<Proposal, "image">>;
+type Volume = Pick<StoredVolume, "unit" | "path">;
 
-export function readLayout({ options, image, imageConfig }: Revision, unit: string): Layout {
+export function readLayout({ options, image, imageConfig, dataDirectory }: Revision, unit: string): Layout {
   const written = listVolumes(options, unit).filter(({ isWritable }) => isWritable);
   return {
     image,
     volumes: written.map(({ path, target }) => ({ path, target })),
     targets: containerMounts(options, parseUnitName(unit)).map(({ target }) => target),
     declared: imageConfig?.volumes.slice() ?? [],
+    dataDirectory,
   };
 }
 
@@ -20,11 +22,21 @@ export function readLayout({ options, image, imageConfig }: Revision, unit: stri
  *
  * @param before how the volume has been used so far, if that is known
  */
-export function explainLoss(
-  { unit, path }: Pick<StoredVolume, "unit" | "path">,
-  before: Layout | undefined,
-  after: Revision,
-): string | undefined {
+export function explainLoss(volume: Volume, before: Layout | undefined, after: Revision): string | undefined {
+  return explainChangedMounts(volume, before, after) ?? explainMovedDatabase(volume, before, after);
+}
+
+function explainMovedDatabase({ unit, path }: Volume, before: Layout | undefined, after: Revision): string | undefined {
+  const was = before?.dataDirectory;
+  const is = after.dataDirectory;
+  const from = unnamedVolumeTarget(path) ?? before?.volumes.find((volume) => volume.path === path)?.target;
+  if (was === undefined || is === undefined || from === undefined || !isWithin(was, from)) return undefined;
+  const to = listVolumes(after.options, unit).find((volume) => volume.path === path)?.target ?? from;
+  const database = to + was.slice(from.length);
+  return is === database ? undefined : `would not be found, since it is in ${database}, but PGDATA is now ${is}`;
+}
+
+function explainChangedMounts({ unit, path }: Volume, before: Layout | undefined, after: Revision): string | undefined {
   const mounts = containerMounts(after.options, parseUnitName(unit));
   const unnamed = unnamedVolumeTarget(path);
   if (unnamed !== undefined) {

@@ -328,10 +328,11 @@ export class RollbackTargets {
       warnings.push(
         `an earlier version of Keelson deployed ${label} without recording its settings, so ${name} gets later ones. Check who can reach it with fleetctl status ${name}`,
       );
-    const { image, imageConfig, entrypointWords } = findEntry(record, state.revision) ?? {};
+    const { image, imageConfig, entrypointWords, dataDirectory } = findEntry(record, state.revision) ?? {};
     const { options, container, runtime = wanted.runtime } = file;
-    const facts = { container, image, imageConfig, entrypointWords, code: findCode(record, state.revision) };
-    return { name, options, runtime, settings, dependsOn: state.dependsOn, ...facts };
+    const facts = { container, image, imageConfig, entrypointWords, dataDirectory };
+    const code = findCode(record, state.revision);
+    return { name, options, runtime, settings, dependsOn: state.dependsOn, code, ...facts };
   }
 }
 

@@ -98,7 +98,7 @@ export function addRevision(edit: Edit, proposal: Proposal, reasons: readonly st
 }
 
 function createEntry(edit: Edit, service: ServiceRecord, proposal: Proposal, reasons: readonly string[]): HistoryEntry {
-  const { image, imageConfig, entrypointWords, runtime, settings } = proposal;
+  const { image, imageConfig, entrypointWords, dataDirectory, runtime, settings } = proposal;
   const { wanted, history } = service;
   const last = findEntry(service, wanted.revision);
   const hash = hashUnitFile(proposal);
@@ -120,6 +120,7 @@ function createEntry(edit: Edit, service: ServiceRecord, proposal: Proposal, rea
       (proposal.isImageConfined ?? history.findLast((one) => one.image === image)?.isImageConfined) || undefined,
     archives: listArchives(runtime),
     entrypointWords,
+    dataDirectory,
     release: edit.release ?? wanted.release ?? last?.release,
     origin: edit.origin,
     layer: runtime.compose === undefined || runtime.isJob ? undefined : (keptLayer ?? newLayer),
