@@ -54,3 +54,15 @@ it("never takes a name for that of another project when -p names one", async () 
     await expect(resolve("shop", arg)).rejects.toThrow(`${arg} does not belong to the project shop`);
   expect(await resolve(long, "web")).toMatchObject({ name: services[3]?.name });
 });
+
+it("runs a command in a service of another project only if no project is selected", async () => {
+  const requests = answerCalls({
+    listServices: () => ({ services: [{ name: "shop-web", project: "shop", replicas: [] }] }),
+    runCommand: () => ({ changes: [{ name: "shop-web-run-1" }] }),
+  });
+  const line = "run --no-block web -- reset";
+  const refused = await fleet.fleetctl(line, { COMPOSE_PROJECT_NAME: "staging" });
+  expect(refused).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("there is no service web") });
+  expect(requests.map(([call]) => call)).not.toContain("runCommand");
+  expect(await fleet.fleetctl(line)).toMatchObject({ exitCode: 0 });
+});

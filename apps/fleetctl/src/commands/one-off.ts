@@ -6,6 +6,7 @@ import type { RunEntity } from "@keelson/services/client";
 import { describeFailure, type Following } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
+import { hasLocalProject } from "../local-project.ts";
 import { findByShortName, Resolver } from "../resolve.ts";
 import { patiently } from "../wait.ts";
 import { followRun } from "./jobs.ts";
@@ -39,13 +40,20 @@ export async function drawTicket({ io, client }: Context, { isBlocking }: Follow
   return undefined;
 }
 
-/** Runs a command in a new container of a service. Its name in the project is enough if only one project has such a service. */
+/** Outside of any project, the name of a service in its file is enough if only one project has such a service. */
+async function findSource(context: Context, arg: string) {
+  const resolver = new Resolver(context, { kinds: ["service"], isChanging: true });
+  const found = await resolver.find(arg);
+  if (found !== undefined) return found;
+  const [only, other] = findByShortName(await resolver.services(), arg);
+  const isClear = only !== undefined && other === undefined && !(await hasLocalProject(context));
+  return isClear ? only : await resolver.resolve(arg);
+}
+
+/** Runs a command in a new container of a service. */
 export async function runCommand(context: Context, [arg = "", ...command]: readonly string[], flags: RunFlags) {
   const { services } = context;
-  const resolver = new Resolver(context, { kinds: ["service"], isChanging: true });
-  const [only, other] = findByShortName(await resolver.services(), arg);
-  const source =
-    (await resolver.find(arg)) ?? (other === undefined ? only : undefined) ?? (await resolver.resolve(arg));
+  const source = await findSource(context, arg);
   const ticket = await drawTicket(context, flags);
   const { changes } = await services.call("runCommand", { command, clientKey: ticket?.key }, source.name);
   return await followCommand(context, changes[0]?.name ?? "", { ...flags, ticket });
