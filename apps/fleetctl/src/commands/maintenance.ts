@@ -1,6 +1,7 @@
 import type { ServiceEntity } from "@keelson/services/client";
 import { PAGE_BYTES_MAX } from "@keelson/services/definition";
 import { CommandError, type Context } from "../io.ts";
+import { warnOfLostMachines } from "../lost-machines.ts";
 import { resolveNames } from "../resolve.ts";
 
 const DEFAULT_PAGE = `<!doctype html>
@@ -57,6 +58,7 @@ export async function setMaintenance(
   const changed = before.symmetricDifference(await listClosed(context));
   for (const name of changed.difference(new Set(chosen)))
     io.out(`${name}: ${effect} too, because an unfinished deploy moves a host or a path between these services\n`);
+  await warnOfLostMachines(context);
   return 0;
 }
 

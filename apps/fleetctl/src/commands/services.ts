@@ -6,6 +6,7 @@ import { describeFailure, type Following, follow } from "../deploy/follow.ts";
 import { sortForDestroy } from "../destroy-order.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
+import { warnOfLostMachines } from "../lost-machines.ts";
 import { Resolver, resolveName } from "../resolve.ts";
 import { describePhase } from "../service-text.ts";
 import type { Group } from "../sort-names.ts";
@@ -88,12 +89,14 @@ export function requireService(group: Group): ServiceEntity {
 
 /** Runs `fleetctl destroy` for services. It sends all requests before it waits, so the cluster can finish alone. */
 export async function destroyAll(
-  { services, io }: Context,
+  context: Context,
   chosen: readonly ServiceEntity[],
   { isBlocking }: Following,
 ): Promise<void> {
+  const { services, io } = context;
   const sorted = sortForDestroy(chosen);
   for (const { name } of sorted) await services.destroy(name);
+  if (sorted.length > 0) await warnOfLostMachines(context);
   for (const service of sorted) {
     const read = () => patiently(io, Number.POSITIVE_INFINITY, () => services.service(service.name));
     while (isBlocking && (await read())?.phase === "destroying") {

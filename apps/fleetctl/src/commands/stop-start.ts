@@ -4,6 +4,7 @@ import type { CreateOptions } from "../create.ts";
 import { follow } from "../deploy/follow.ts";
 import { CommandError, type Context } from "../io.ts";
 import { hasLocalProject } from "../local-project.ts";
+import { warnOfLostMachines } from "../lost-machines.ts";
 import { unitName, withType } from "../names.ts";
 import { listServicesOf, resolveNames } from "../resolve.ts";
 import { type Group, type SortedNames, sortNames } from "../sort-names.ts";
@@ -39,6 +40,7 @@ export async function stopNamed(context: Context, args: readonly string[], block
     projects.flatMap(([, services]) => services),
     blocking,
   );
+  if (projects.length > 0) await warnOfLostMachines(context);
   return exitCode;
 }
 

@@ -87,6 +87,7 @@ it.each<[string, Partial<ServiceEntity>[], RegExp]>([
   const print = (text: string) => lines.push(text.trim());
   const context = {
     io: { out: print, err: print, sleep: async () => {}, nowMs: () => 0, signal: new AbortController().signal },
+    client: { conditions: async () => [] },
     services: { service: async () => ({ ...DEPLOYED, ...answers.shift() }), failureLog: async () => [] },
   } as unknown as Context;
   const changes = [{ name: "web", kind: "of a later release", generation: 1, revision: 1, cause: "moved", notes: [] }];

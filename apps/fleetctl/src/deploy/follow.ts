@@ -2,6 +2,7 @@ import type { ChangeEntity, ChangesEntity, ServiceEntity } from "@keelson/servic
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { describeSchedule } from "../job-text.ts";
+import { warnOfLostMachines } from "../lost-machines.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { BackupReporter } from "./backup.ts";
 import { EXIT_DOWN, followDeployment } from "./deployments.ts";
@@ -34,6 +35,7 @@ export async function follow(
   for (const change of changes)
     for (const line of [describeChange(change), ...(change.plan ?? []), ...change.notes])
       io.out(`${change.name}: ${line}\n`);
+  await warnOfLostMachines(context);
   const started = isBlocking ? changes.filter(({ kind }) => kind !== "unchanged") : [];
   const ask = async (name: string) =>
     changes.length > 1 ? await context.services.services() : [(await context.services.service(name)) ?? []].flat();
