@@ -4,5 +4,5 @@ export { describeInspected, type InspectedImage } from "./image-inspected.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export type { FirstContent, Uploads } from "./large-files.ts";
 export { isProjectPath, printProject, readComposeSpecs, readProject, readProjectName } from "./read-compose.ts";
-export { selectServices } from "./select-services.ts";
+export { listUnsent, selectServices } from "./select-services.ts";
 export { explainStartOrder } from "./start-order.ts";

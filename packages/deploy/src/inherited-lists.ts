@@ -54,7 +54,7 @@ function listPlaces({ name: service, access = [], endpoints = [] }: DeployedList
 }
 
 /** Reads a copy, because reading edits a specification and adds its problems to it. */
-function readSettings({ format, path, result }: ServiceSpec) {
+export function readSettings({ format, path, result }: ServiceSpec) {
   const { settings } = takeServiceKeys(new ServiceSpec({ format, path, assignments: result }));
   // Without this field, the settings count as those of version 0.5.0, in which paths inherited nothing.
   return { ...settings, withoutLogin: settings.withoutLogin ?? [] };

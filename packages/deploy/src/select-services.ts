@@ -2,7 +2,7 @@ import { nameOf } from "@keelson/compose";
 import { serviceName } from "@keelson/services/definition";
 import { FLEET_SECTION } from "@keelson/unit";
 import { DeployError } from "./host.ts";
-import { checkInheritedLists, type DeployedLists } from "./inherited-lists.ts";
+import { checkInheritedLists, type DeployedLists, readSettings } from "./inherited-lists.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 const nameInCluster = (spec: ServiceSpec): string =>
@@ -63,4 +63,13 @@ export function selectServices(
   // The first specification carries the errors of the whole project.
   if (specs[0] !== undefined && !chosen.has(specs[0])) selected[0]?.errors.push(...specs[0].errors);
   return selected;
+}
+
+/** Returns the access lists of the services that a selection leaves out. */
+export function listUnsent(specs: readonly ServiceSpec[], selected: readonly ServiceSpec[]) {
+  const unsent = specs.filter((spec) => !selected.includes(spec) && spec.errors.length === 0);
+  return unsent.map((spec) => {
+    const { logins, allowedClients } = readSettings(spec);
+    return { name: nameInCluster(spec), logins, allowedClients };
+  });
 }

@@ -66,6 +66,7 @@ export {
   IngressRequest,
   MaintenanceRequest,
   TRANSACTION_SERVICES_MAX,
+  type UnsentLists,
 } from "./core/requests.ts";
 export { COLLECTIONS, type Collections, type RepairRecord, SINGLETONS, type Singletons } from "./core/schemas.ts";
 export {

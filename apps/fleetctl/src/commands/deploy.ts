@@ -3,6 +3,7 @@ import {
   type DeployHost,
   explainStartOrder,
   isProjectPath,
+  listUnsent,
   printProject,
   type ReadOptions,
   readComposeSpecs,
@@ -117,6 +118,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const orphans = project === undefined ? [] : listOrphans(project, definitions, before);
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
+  const isDeployed = (name: string) => before.some((one) => one.name === name);
   const options = {
     mayRevert,
     isAtomic: flags.isAtomic,
@@ -126,6 +128,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
     // A takeover makes its own copies of the data from before the deploy.
     skipsBackup: flags.skipsBackup || takeover !== undefined,
     orphans: orphans.map(({ name }) => name),
+    unsent: flags.only && listUnsent(allSpecs ?? [], composeSpecs ?? []).filter(({ name }) => isDeployed(name)),
   };
   const renewal = project && flags.isRenewing ? await planRenewal(context, project, definitions, before) : undefined;
   const prepared = { needed, uploads, before, renewal, pruned: isPruning ? orphans : [] };

@@ -70,6 +70,10 @@ export const Definition = z.object({
 });
 export type Definition = z.infer<typeof Definition>;
 
+/** The lists that a file has for a service which a deploy leaves out. */
+const UnsentLists = Settings.pick({ logins: true, allowedClients: true }).extend({ name });
+export type UnsentLists = z.infer<typeof UnsentLists>;
+
 export const DeployRequest = z.object({
   services: z.array(Definition).min(1).max(DEPLOY_SERVICES_MAX),
   isDryRun: z.boolean().default(false),
@@ -79,6 +83,8 @@ export const DeployRequest = z.object({
   forgetData: list(z.string()).optional(),
   orphans: z.array(name).max(DEPLOY_SERVICES_MAX).optional(),
   isPruning: z.boolean().optional(),
+  /** The other services of the file, with `--service`. Missing in version 0.6.0. */
+  unsent: z.array(UnsentLists).max(DEPLOY_SERVICES_MAX).optional(),
   /** `--no-backup`. */
   skipsBackup: z.boolean().optional(),
   isAtomic: z.boolean().optional(),

@@ -454,3 +454,15 @@ it("applies a later deploy's list to a host that still waits for its new service
   cluster.end("web", "complete").run(withUsers("ann", "a", 3));
   expect(listUsers(cluster, "b")).toBe("ann");
 });
+
+it.each(["ann,bob", "10.0.0.0/8,11.0.0.0/8"])("removes a visitor from all services that share the list %s", (list) => {
+  const [kept = ""] = list.split(",");
+  const deployOne = (ofWeb: string, ofApi: string) => {
+    const cluster = new TestCluster().run(define("web", `a:${list}`)).run(define("api", `b:${list}`));
+    cluster.deploy(define("web", `a:${ofWeb}`), { unsent: [{ name: "api", ...parse(`b:${ofApi}`) }] });
+    return format(cluster.read("web").wanted.settings);
+  };
+  expect(() => deployOne(kept, kept)).toThrow(/api would still accept .* Deploy them in the same command/);
+  expect(deployOne(kept, list)).toBe(`a:${kept}`);
+  expect(deployOne(list, kept)).toBe(`a:${list}`);
+});

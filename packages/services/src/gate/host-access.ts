@@ -22,6 +22,7 @@ import {
   refuse,
 } from "./openings.ts";
 import { closeOpenings } from "./restrictions.ts";
+import { checkRevoked } from "./revoked.ts";
 
 /** Closing one opening can reveal another, for example when a path no longer inherits from a service that is reverted. */
 const ROUNDS_MAX = 8;
@@ -35,6 +36,7 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   if (isDeploy) keepOthersRestricted(next, before);
   closeAllOpenings(next, before, hosts, (opening) => !isDeploy || hasFallenToOther(next, opening));
   if (isDeploy) checkLeftOut(next, before.wanted);
+  if (isDeploy) checkRevoked(next);
   keepPathsBelowOpen(next, before.inForce);
   renewWays(next);
   keepAdmitted(next, before.inForce);

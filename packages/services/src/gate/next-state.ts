@@ -1,7 +1,7 @@
 // What a command or a controller proposes. Nothing of it is written before `admit` has accepted it.
 import type { Condition, Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { DeploymentRecord, Networked, ServiceRecord } from "@keelson/service-records/schemas";
+import type { DeploymentRecord, Networked, ServiceRecord, UnsentLists } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
 import { nameRelease } from "../core/catalog.ts";
 import type { Proposal } from "../core/proposal.ts";
@@ -19,6 +19,7 @@ export type Requested = Heir & Pick<Proposal, "dependsOn"> & Networked;
 /** What the user has agreed to. */
 export interface Consent extends DataOptions {
   readonly together?: readonly Requested[];
+  readonly unsent?: readonly UnsentLists[];
 }
 
 /** One service in the present state and in the proposed one. Undefined means that it does not exist. */
