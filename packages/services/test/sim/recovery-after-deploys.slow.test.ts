@@ -53,8 +53,12 @@ describe("a recovery of a project that was rearranged after its last backup", ()
   });
 
   it("returns a volume to the service that had it", async () => {
-    const later = [define("db", { version: 2, image: "db:2" }), define("files", data)];
-    const result = await recoverAfter([db], (operator) => operator.deploy(later, { forgetData: ["shop_db"] }));
+    const withoutVolume = define("db", { version: 2, image: "db:2" });
+    const result = await recoverAfter([db], async (operator) => {
+      await operator.deploy([withoutVolume], { forgetData: ["shop_db"] });
+      await operator.settle();
+      await operator.deploy([withoutVolume, define("files", data)]);
+    });
     expect(result).toMatchObject({ images: ["db:1"], isSuccess: true });
   });
 
