@@ -86,3 +86,9 @@ export function requirementsOf({ name, options, runtime }: Pick<Proposal, "name"
     parseUnitName(replicaUnit(name, index)),
   ).requirements;
 }
+
+/** Returns the labels that a service requires of its machines, in the form that is stored. */
+export function readMachineMetadata(proposal: Proposal): Spec["machineMetadata"] {
+  const { machineMetadata } = requirementsOf(proposal);
+  return Object.fromEntries(Array.from(machineMetadata, ([key, values]) => [key, [...values]]));
+}

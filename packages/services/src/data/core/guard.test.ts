@@ -1,3 +1,4 @@
+import { SERVICES_METADATA } from "@keelson/fleet/internal";
 import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
@@ -12,6 +13,14 @@ it.each([false, true])("refuses to leave a volume behind until the user names it
   const renamed = database({ isGlobal, mounts: { "/data": "rows" } });
   expect(() => cluster.deploy(renamed, { forgetData: ["other"] })).toThrow("volume db on m1 would be left behind");
   expect(cluster.deploy(renamed, { forgetData: ["db"] }).changes).toMatchObject([{ kind: "revision" }]);
+});
+
+it("refuses labels that take a global service away from its volumes", () => {
+  const cluster = new TestCluster().run(database({ isGlobal: true }));
+  cluster.setMachine("m2", { metadata: { [SERVICES_METADATA]: "1", zone: "b" } });
+  const elsewhere = database({ isGlobal: true, text: "[X-Fleet]\nMachineMetadata=zone=b" });
+  expect(() => cluster.deploy(elsewhere)).toThrow("on m1 would be left behind, since the service would leave");
+  expect(cluster.deploy(elsewhere, { forgetData: ["db"] }).changes).toMatchObject([{ kind: "revision" }]);
 });
 
 it("pins a named volume to the machine of the unnamed one that it replaces", () => {

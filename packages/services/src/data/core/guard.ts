@@ -5,7 +5,7 @@ import { requireFeature } from "@keelson/service-records/core";
 import { type Layout, parseReplicaUnit, replicaUnit, ServiceError, type Spec } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { parseRequirements, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
-import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
+import { type Proposal, readMachineMetadata, refusal, requirementsOf } from "../../core/proposal.ts";
 import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
@@ -126,6 +126,14 @@ function explainUnpinning(view: ServiceView, { path }: StoredVolume, proposal: P
   return isUnpinned ? "would be left behind at the next move, unless all machines share that directory" : undefined;
 }
 
+/** No pin holds a global service on its machines, so other labels take it away from its volumes. */
+function explainRelocation(view: ServiceView, { machineId }: StoredVolume, proposal: Proposal): string | undefined {
+  const good = view.get("service", proposal.name)?.good;
+  if (good?.runtime.isGlobal !== true || !view.machinesFor(good).includes(machineId)) return undefined;
+  const machines = view.machinesFor({ machineMetadata: readMachineMetadata(proposal) });
+  return machines.includes(machineId) ? undefined : "would be left behind, since the service would leave that machine";
+}
+
 /** A read-only mount counts if the service was the last to write to the volume. */
 function isUsedForData(view: ServiceView, volume: StoredVolume, options: readonly UnitOption[]): boolean {
   if (unnamedVolumeTarget(volume.path) !== undefined) return true;
@@ -145,7 +153,10 @@ function findLosses(view: ServiceView, proposal: Proposal, before: Revision | un
   const held = findHeld(view, proposal.name, before?.options);
   return held.flatMap((volume) => {
     const layout = findLayout(view, volume, before);
-    const reason = explainLoss(volume, layout, proposal) ?? explainUnpinning(view, volume, proposal);
+    const reason =
+      explainLoss(volume, layout, proposal) ??
+      explainUnpinning(view, volume, proposal) ??
+      explainRelocation(view, volume, proposal);
     // The name of a destroyed service may be used for another program, unless that has a new volume in place of the old one.
     const isReused =
       before === undefined &&

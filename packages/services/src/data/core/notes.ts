@@ -2,7 +2,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { type Proposal, readMachineMetadata, requirementsOf } from "../../core/proposal.ts";
 import { isWithin, listMachinePaths, listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
 
 /** Returns why the unnamed volumes of a service do not pin it; undefined if they do. */
@@ -66,11 +66,10 @@ export function describeDataRisks({ name, options, settings, imageConfig }: Prop
 
 /** A prepared directory cannot always be found, and the service could then start with an empty one. See `pinHomes`. */
 function describeMachinePaths(view: ServiceView, proposal: Proposal): string[] {
-  const { volumes = [], machineId, machineMetadata } = requirementsOf(proposal);
+  const { volumes = [], machineId } = requirementsOf(proposal);
   const paths = listMachinePaths(proposal).filter((path) => volumes.includes(path));
   if (proposal.runtime.isGlobal || paths.length === 0 || machineId !== undefined) return [];
-  const required = Object.fromEntries(Array.from(machineMetadata, ([key, values]) => [key, [...values]]));
-  if (view.machinesFor({ machineMetadata: required }).length < 2) return [];
+  if (view.machinesFor({ machineMetadata: readMachineMetadata(proposal) }).length < 2) return [];
   if ([...view.fleet.pins()].some(([, { created }]) => created.some((path) => volumes.includes(path)))) return [];
   if (proposal.home !== undefined) return [`only ${view.nameOf(proposal.home)} has its directories`];
   return [

@@ -2,7 +2,7 @@
 import { replicaOptions } from "@keelson/service-records/core";
 import type { Runtime, Spec } from "@keelson/service-records/schemas";
 import { FLEET_SECTION, hashOptions } from "@keelson/unit";
-import { type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { type Proposal, readMachineMetadata, requirementsOf } from "../../core/proposal.ts";
 import { listPublished } from "../../core/published-ports.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
 import { listLocalWrites } from "../../data/core/writers.ts";
@@ -21,9 +21,8 @@ export function hashWithoutSecrets({ options, runtime }: UnitFile): string {
 
 export function specOf(proposal: Proposal, revision: number): Spec {
   const { runtime, settings } = proposal;
-  const { volumes, machineMetadata, reserve, ports } = requirementsOf(proposal);
+  const { volumes, reserve, ports } = requirementsOf(proposal);
   const isChecked = proposal.container?.hasHealthCheck === true || runtime.healthPath !== undefined;
-  const metadata = Object.fromEntries([...machineMetadata].map(([key, values]) => [key, [...values]]));
   const writes = listLocalWrites(proposal);
   return {
     revision,
@@ -34,7 +33,7 @@ export function specOf(proposal: Proposal, revision: number): Spec {
     hasHealthCheck: (runtime.compose !== undefined && isChecked) || undefined,
     reserve,
     noSurge: whyNoSurge(proposal),
-    machineMetadata: metadata,
+    machineMetadata: readMachineMetadata(proposal),
     published: listPublished(ports, proposal.container),
     amendments: proposal.amendments,
   };
