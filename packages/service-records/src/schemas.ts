@@ -47,6 +47,7 @@ export {
   SavedState,
   ServerReport,
 } from "./core/notifications.ts";
+export type { ForeignGuard } from "./core/releases.ts";
 export {
   type Baseline,
   type DeploymentRecord,

@@ -1,6 +1,6 @@
 // The releases of a project, and their deployments.
 import * as z from "zod";
-import { CopiedList, Failure, HistoryEntry, ImageConfig, RevisionRecord, Spec } from "./service.ts";
+import { CopiedList, Failure, GuardedPlace, HistoryEntry, ImageConfig, RevisionRecord, Spec } from "./service.ts";
 import { Runtime, Settings } from "./settings.ts";
 import { contentId, name, secretName } from "./syntax.ts";
 
@@ -81,6 +81,10 @@ const DeploymentFailure = Failure.pick({ reason: true, unit: true, machineId: tr
   isLate: z.boolean().optional(),
 });
 
+/** The lists that a service of another project has at one of its places. */
+const ForeignGuard = GuardedPlace.extend({ service: name });
+export type ForeignGuard = z.infer<typeof ForeignGuard>;
+
 /** `services/deployment/<project>.<release>`: the application of one release. docs/internals/releases.md explains the phases. */
 export const DeploymentRecord = z.object({
   project: name,
@@ -104,6 +108,8 @@ export const DeploymentRecord = z.object({
   observeMs: z.int().optional(),
   /** The services that it changes. If an atomic deployment fails, they return to `before`. */
   services: z.record(name, z.object({ revision: z.int(), cause: z.string(), before: Spec.optional() })),
+  /** The lists that the project's paths inherited from other projects just before it. A rollback may need them again. */
+  inherited: z.array(ForeignGuard).optional(),
   /** The services that `--prune` destroys at the end, each with the generation that it must still have. */
   orphans: z.record(name, z.int()),
   /** A crash from which a replica may still recover. */

@@ -369,6 +369,19 @@ it.for(["before", "during"])(
   },
 );
 
+it("returns to code with the password that it inherited from another project, which is gone", async () => {
+  const { user, finish, deploy, rollBack, visit } = await start();
+  const own = defineService(define("web", 1, { hosts: [SHOP], logins: [ANN] }));
+  const foreign = { ...own, name: "blog-web", runtime: { ...own.runtime, project: "blog" } };
+  await finish(user.call("deploy", { services: [foreign] }));
+  await deploy(define("api", 1, { hosts: [ADMIN] }));
+  await deploy(define("api", 2, { hosts: [ADMIN], withoutLogin: [ADMIN] }));
+  await finish(user.call("destroyService", {}, "blog-web"));
+  expect(visit("shop.test", "/admin")).toBe("shop-api for all");
+  await rollBack();
+  expect(visit("shop.test", "/admin")).toBe("shop-api for ann");
+});
+
 it("gives a new password to another project's path, although its source was destroyed in between", async () => {
   const { sim, user, finish, deploy } = await start();
   await deploy(define("web", 1, { hosts: [SHOP], logins: [ANN] }));

@@ -1,12 +1,25 @@
 // Earlier code may have relied on a list of the service above it. A rollback brings that list back even without that service.
 import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Settings } from "@keelson/service-records/schemas";
+import type { ForeignGuard, Settings } from "@keelson/service-records/schemas";
 import { readOwn } from "../../core/catalog.ts";
-import type { PastRelease } from "../../core/history.ts";
+import { listMembers, type PastRelease } from "../../core/history.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { markCopies } from "../../gate/amendments.ts";
+import { guardPlace } from "../../gate/exposure.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { buildRules, listWantedRules } from "../../traffic/core/host-settings.ts";
+
+/** Returns the rules of other projects from which a project inherits a list now, or undefined if there are none. */
+export function listForeignGuards(view: ServiceView, project: string): ForeignGuard[] | undefined {
+  const members = new Set(listMembers(view, project).map(({ name }) => name));
+  const rules = listHostRules(view.listedServices());
+  const own = rules.filter(({ service }) => members.has(service));
+  const guards = own.flatMap((rule) => ACCESS_KINDS.flatMap((kind) => findGuard(rules, rule, kind) ?? []));
+  const foreign = [...new Set(guards)].filter(({ service }) => !members.has(service));
+  if (foreign.length === 0) return undefined;
+  return foreign.map((rule) => ({ ...guardPlace(rule, rule), service: rule.service }));
+}
 
 /** Gives the services of a rollback the lists that they have inherited in a release, and that no service provides now. */
 export function addLostLists(
@@ -22,9 +35,11 @@ export function addLostLists(
   const present = listWantedRules(view.listedServices());
   const isLost = ({ service }: HostRule, kind: AccessKind) =>
     !isReturning(service) && !present.some((rule) => rule.service === service && rule[kind] !== undefined);
-  const earlier = Object.entries(release?.services ?? {}).flatMap(([name, { settings }]) =>
+  const ofProject = Object.entries(release?.services ?? {}).flatMap(([name, { settings }]) =>
     settings === undefined ? [] : buildRules(name, settings),
   );
+  const following = releases.find((one) => one.number > number);
+  const earlier = [...ofProject, ...(following?.deployment?.inherited ?? [])];
   return services.map((proposal) => {
     const others = earlier.filter(({ service }) => service !== proposal.name);
     const rules = [...buildRules(proposal.name, proposal.settings), ...others];

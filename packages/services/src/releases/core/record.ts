@@ -27,6 +27,7 @@ import type { NextState } from "../../gate/next-state.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";
 import { listMoves } from "../../traffic/core/moves.ts";
+import { listForeignGuards } from "./lost-lists.ts";
 import { isEffective } from "./prerequisites.ts";
 import { putRelease } from "./storage.ts";
 import { explainIrreversible } from "./undo.ts";
@@ -216,6 +217,7 @@ class ReleaseDraft {
       // A crash after a rollback is no reason to return to what the user has just left.
       observeMs: canRevert && cause === undefined ? OBSERVE_MS : undefined,
       services,
+      inherited: this.#begun?.inherited ?? listForeignGuards(this.#view, this.#project),
       orphans: Object.fromEntries(this.#listOrphans(next).map(({ name, generation }) => [name, generation])),
     };
   }
