@@ -3,6 +3,13 @@ export type { DeployHost } from "./host.ts";
 export { describeInspected, type InspectedImage } from "./image-inspected.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export type { FirstContent, Uploads } from "./large-files.ts";
-export { isProjectPath, printProject, readComposeSpecs, readProject, readProjectName } from "./read-compose.ts";
-export { listUnsent, selectServices } from "./select-services.ts";
+export {
+  isProjectPath,
+  printProject,
+  readAllProfiles,
+  readComposeSpecs,
+  readProject,
+  readProjectName,
+} from "./read-compose.ts";
+export { checkProfiles, listUnsent, selectServices } from "./select-services.ts";
 export { explainStartOrder } from "./start-order.ts";

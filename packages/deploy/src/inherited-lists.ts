@@ -47,6 +47,37 @@ export function checkInheritedLists(
   }
 }
 
+/**
+ * Checks that a deploy opens no restricted path that a service of an inactive profile is meant to protect. A path that
+ * the cluster does not restrict now is not checked, since such a service may never be deployed there.
+ *
+ * @param active the services of the active profiles, by their names in the cluster
+ * @throws DeployError
+ */
+export function checkInactiveLists(
+  active: ReadonlyMap<string, ServiceSpec>,
+  inactive: ReadonlyMap<string, ServiceSpec>,
+  sent: readonly string[],
+  existing: readonly DeployedLists[],
+): void {
+  const settings = new Map(Array.from(active, ([name, spec]) => [name, readSettings(spec)]));
+  const taken = new Set([...settings.values()].flatMap(listHosts));
+  for (const [name, spec] of inactive) {
+    const own = readSettings(spec);
+    // A service with the same place is an alternative to the active one, for example for development.
+    if (!listHosts(own).some((place) => taken.has(place))) settings.set(name, own);
+  }
+  for (const { service, place, isOpening, missing } of listGaps(settings, sent, existing.flatMap(listPlaces))) {
+    if (!isOpening || !inactive.has(missing)) continue;
+    throw new DeployError(
+      `${place} would lead to ${service} without the restrictions of ${missing}, whose profile is not active. Deploy ${missing} too, with --profile, or remove its list from the file`,
+    );
+  }
+}
+
+const listHosts = ({ hosts }: ReturnType<typeof readSettings>): string[] =>
+  hosts.map(({ host, prefix }) => host + prefix);
+
 function listPlaces({ name: service, access = [], endpoints = [] }: DeployedLists): DeployedPlace[] {
   const hosts = endpoints.flatMap((url) => /^https?:\/\/(.*)/.exec(url)?.[1] ?? []);
   const open = hosts.filter((place) => !access.some((row) => row.place === place));

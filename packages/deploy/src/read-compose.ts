@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { decodeText } from "@keelson/cli";
 import {
+  ComposeError,
   type ComposeHost,
   formatServices,
   leaveOutDockerTools,
@@ -139,6 +140,24 @@ export async function readComposeSpecs(
     spec.risks.push(...risks);
   }
   return specs;
+}
+
+/** Returns the specifications of all profiles of a project, or none if all are active anyway. */
+export async function readAllProfiles(
+  project: Project,
+  options: ProjectOptions,
+  listMachines: ListMachines,
+): Promise<ServiceSpec[]> {
+  const defined = project.root.peek("services")?.fields.size ?? 0;
+  if (defined === project.services.size) return [];
+  try {
+    const whole = loadProject(project.host, { ...options, name: project.name, profiles: ["*"] });
+    return await readComposeSpecs(whole, listMachines);
+  } catch (error) {
+    // As in Compose, a mistake in an inactive service does not stop the others.
+    if (error instanceof ComposeError || error instanceof DeployError) return [];
+    throw error;
+  }
 }
 
 /** Returns a project as the text of `.container` and `.volume` files, and reports its warnings. @throws DeployError */

@@ -1,16 +1,19 @@
 import { loadProject } from "@keelson/compose";
 import { expect, it } from "vitest";
-import { readComposeSpecs, readDefinitions, selectServices } from "./index.ts";
+import { checkProfiles, readAllProfiles, readComposeSpecs, readDefinitions, selectServices } from "./index.ts";
 
 const TEXT = `services:
   web: {image: web, depends_on: [db], pre_start: [command: migrate, command: seed]}
   db: {image: db, pre_start: [command: repair]}`;
 
-async function readSpecs(text: string) {
+const OPTIONS = { paths: ["compose.yaml"], name: "shop" };
+
+function load(text: string) {
   const stat = (path: string) => (path === "compose.yaml" ? { size: 0, isDirectory: false } : undefined);
-  const project = loadProject({ stat, readText: () => text, env: {} }, { paths: ["compose.yaml"], name: "shop" });
-  return await readComposeSpecs(project, async () => []);
+  return loadProject({ stat, readText: () => text, env: {} }, OPTIONS);
 }
+
+const readSpecs = (text: string) => readComposeSpecs(load(text), async () => []);
 
 /** Selects `web` in a cluster that has all services of the file. */
 async function select({ isOneOff = false, stopped = "" }): Promise<string[]> {
@@ -101,4 +104,25 @@ it("refuses a path that would inherit from an open one which the file no longer 
   const specs = await readSpecs(SITE.replace("a.test/api", "a.test/api/reports"));
   const access = [{ place: "a.test", networks: ["192.0.2.1"] }, { place: "a.test/api" }];
   expect(() => selectServices(specs, ["api"], [{ name: "shop-web", release: 1, access }])).toThrow("shop-web too");
+});
+
+/** Deploys a file whose second service has an inactive profile, while the cluster restricts `place` of `web`. */
+async function deployWithProfile(text: string, place: string): Promise<void> {
+  const project = load(text.replace("admin: {", "admin: {profiles: [ops], env_file: missing.env, "));
+  const active = await readComposeSpecs(project, async () => []);
+  const all = await readAllProfiles(project, OPTIONS, async () => []);
+  const access = [{ place, networks: ["192.0.2.1"] }];
+  const existing = [{ name: "shop-web", release: 1, access, endpoints: ["https://b.test"] }];
+  expect(active[0]?.errors).toEqual([]);
+  checkProfiles({ all, active, selected: active }, existing);
+}
+
+it("refuses to open a path that the file restricts in a service of an inactive profile", async () => {
+  await expect(deployWithProfile(SITE_WITH_ADMIN, "b.test/admin")).rejects.toThrow("shop-admin too, with --profile");
+});
+
+it("ignores an inactive service whose path is not restricted now, or that is an alternative to an active one", async () => {
+  await expect(deployWithProfile(SITE_WITH_ADMIN, "b.test/other")).resolves.toBeUndefined();
+  const alternative = SITE_WITH_ADMIN.replace("b.test/admin", "b.test");
+  await expect(deployWithProfile(alternative, "b.test")).resolves.toBeUndefined();
 });

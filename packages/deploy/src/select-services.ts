@@ -2,11 +2,14 @@ import { nameOf } from "@keelson/compose";
 import { serviceName } from "@keelson/services/definition";
 import { FLEET_SECTION } from "@keelson/unit";
 import { DeployError } from "./host.ts";
-import { checkInheritedLists, type DeployedLists, readSettings } from "./inherited-lists.ts";
+import { checkInactiveLists, checkInheritedLists, type DeployedLists, readSettings } from "./inherited-lists.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 const nameInCluster = (spec: ServiceSpec): string =>
   serviceName(spec.values(FLEET_SECTION, "Project").at(-1)?.value ?? "", spec.stem);
+
+const indexByName = (specs: readonly ServiceSpec[]): Map<string, ServiceSpec> =>
+  new Map(specs.map((spec) => [nameInCluster(spec), spec]));
 
 export const findSpec = (specs: readonly ServiceSpec[], name: string): ServiceSpec | undefined =>
   specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
@@ -59,10 +62,20 @@ export function selectServices(
   }
   const selected = specs.filter((spec) => chosen.has(spec));
   const sent = selected.filter((spec) => !(isOneOff && named.has(spec)));
-  checkInheritedLists(new Map(specs.map((spec) => [nameInCluster(spec), spec])), sent.map(nameInCluster), existing);
+  checkInheritedLists(indexByName(specs), sent.map(nameInCluster), existing);
   // The first specification carries the errors of the whole project.
   if (specs[0] !== undefined && !chosen.has(specs[0])) selected[0]?.errors.push(...specs[0].errors);
   return selected;
+}
+
+/** Refuses to open a path that the file protects with a service of another profile. @throws DeployError */
+export function checkProfiles(
+  specs: Readonly<Record<"all" | "active" | "selected", readonly ServiceSpec[]>>,
+  existing: readonly DeployedLists[],
+): void {
+  const active = indexByName(specs.active);
+  const inactive = indexByName(specs.all.filter((spec) => !active.has(nameInCluster(spec))));
+  checkInactiveLists(active, inactive, specs.selected.map(nameInCluster), existing);
 }
 
 /** Returns the access lists of the services that a selection leaves out. */

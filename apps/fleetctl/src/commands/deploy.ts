@@ -1,11 +1,13 @@
 import { listServiceKeys, nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import {
+  checkProfiles,
   type DeployHost,
   explainStartOrder,
   isProjectPath,
   listUnsent,
   printProject,
   type ReadOptions,
+  readAllProfiles,
   readComposeSpecs,
   readDefinitions,
   readProject,
@@ -80,9 +82,8 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const { isDryRun, mayRevert, range, image, forgetData, isPruning } = flags;
   // `fleetctl deploy *` names these, too. Containers find them by themselves.
   const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path) && !isProjectPath(path));
-  const project = args.some(isProjectPath)
-    ? openProject(context, { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) })
-    : undefined;
+  const choices = { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) };
+  const project = choices.paths.length > 0 ? openProject(context, choices) : undefined;
   if (project === undefined) refuseComposeFlags(flags);
   const count = paths.length + (project?.services.size ?? 0);
   if (count === 0 || count > DEPLOY_SERVICES_MAX)
@@ -108,6 +109,10 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const origin = takeover?.origin ?? (project && (await readOrigin(context, project, before, isDryRun)));
   const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features(), origin));
   const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
+  if (project !== undefined) {
+    const all = await readAllProfiles(project, choices, listMachines);
+    checkProfiles({ all, active: allSpecs ?? [], selected: composeSpecs ?? [] }, before);
+  }
   const { definitions, needed, uploads, superseded } = await readDefinitions(host, paths, {
     ...flags,
     existing: before,

@@ -27,6 +27,8 @@ export interface Gap {
   readonly kind: AccessKind;
   /** Whether the file gives the place to that service. Otherwise it gives it to `missing`. */
   readonly isOwn: boolean;
+  /** Whether the cluster refuses some of those visitors now. */
+  readonly isOpening: boolean;
   /** The service whose part of the file the cluster lacks. */
   readonly missing: string;
 }
@@ -67,10 +69,18 @@ export function listGaps(
     const answersNow = listEnclosing(present, place)[0]?.service === owner.service;
     for (const kind of ACCESS_KINDS.filter((one) => isWider(access, limit, one))) {
       const missing = isOwn ? findGuard(whole, place, kind) : meant;
+      const isOpening = isWider(access, resolveAccess(present, place), kind);
       // A path that the service is going to give up may stay as open as it is.
-      const isUnchanged = !isOwn && answersNow && !isWider(access, resolveAccess(present, place), kind);
+      const isUnchanged = !isOwn && answersNow && !isOpening;
       if (missing === undefined || isSent(missing) || isUnchanged) continue;
-      gaps.push({ service: owner.service, place: formatPlace(place), kind, isOwn, missing: missing.service });
+      gaps.push({
+        service: owner.service,
+        place: formatPlace(place),
+        kind,
+        isOwn,
+        isOpening,
+        missing: missing.service,
+      });
     }
   }
   return gaps;
