@@ -7,7 +7,7 @@ import { defineService, type FileService } from "../../src/testing/sim-operator.
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { changeSecretUnsaved, LOGGED, recover, start } from "./shop-stories.ts";
+import { changeSecretUnsaved, failBackups, LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
 describe("a recovery takes the newest data", () => {
   const readRows = (sim: SimVolumes) => sim.volume("shop_db").backups.at(-1)?.id ?? "none";
@@ -287,4 +287,18 @@ it("recovers a stopped database to the time of its restore, and not to the end o
   await pass(3);
   const { sim } = await recover(shop);
   expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});
+
+it("asks before it sets the uploads back, if the database has had no backup since an undo", async () => {
+  const { shop, sim, pass } = await start({});
+  await shop.restore({ volume: "shop_db" });
+  await pass(3);
+  failBackups(sim, ROWS);
+  await shop.restore({ volume: "shop_db" }, "undoVolume");
+  await sim.skip(DAY_MS);
+  await pass(3);
+  const { view } = (await recover(shop)).sim;
+  expect(view.get("restore", "shop")?.question).toContain(
+    "no backup of shop_db has the data that a restore or an undo",
+  );
 });

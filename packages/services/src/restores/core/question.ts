@@ -1,6 +1,6 @@
 // The newest complete restore point can be much older than the newest backups, if one volume has had none since a
-// change of the code. Taking it would lose data, and taking the others could start code on data that it does not fit.
-// A recovery cannot tell which is worse, so the operator chooses.
+// change of the code, or since its data was replaced. Taking it would lose data, and taking the others could start code
+// on data that it does not fit. A recovery cannot tell which is worse, so the operator chooses.
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { IN_TRANSIT } from "../../backups/core/code.ts";
@@ -61,7 +61,7 @@ function describeUnfinishedDeploy(view: ServiceView, point: RestorePoint, atMs: 
 function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: number): string | undefined {
   const { project } = point.release;
   const newest = findNewestPoint(view, project, atMs);
-  if (newest === undefined || newest.name === point.name || isComplete(newest)) return undefined;
+  if (newest === undefined || isComplete(newest)) return undefined;
   // The time of a point is that of its newest backup. Its other volumes can be much older.
   const losesTooMuch = ({ volume }: Selection) => {
     const newestMs = measureSelections(newest.selections, volume) ?? 0;
@@ -71,8 +71,10 @@ function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: n
   if (!newest.selections.some(losesTooMuch)) return undefined;
   const lagging = newest.unmatched.map(formatName).join(", ");
   const command = `fleetctl backup restore ${project} --id`;
+  const lack =
+    newest.name === point.name ? "has the data that a restore or an undo gave it" : "has run with their release";
   return (
-    `${project} has backups up to ${formatInstant(newest.atMs)}, but no backup of ${lagging} has run with their release. ` +
+    `${project} has backups up to ${formatInstant(newest.atMs)}, but no backup of ${lagging} ${lack}. ` +
     `To keep the newest data, run: ${command} ${newest.anchor.id}. ` +
     `To return all volumes and the code to ${formatInstant(point.atMs)}, run: ${command} ${point.anchor.id}`
   );
