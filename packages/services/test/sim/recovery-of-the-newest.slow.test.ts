@@ -302,3 +302,22 @@ it("asks before it sets the uploads back, if the database has had no backup sinc
     "no backup of shop_db has the data that a restore or an undo",
   );
 });
+
+it("recovers to the time of a restore that took the backups of a deleted volume", async () => {
+  const { shop, operator, pass, now } = await start();
+  const atMs = now();
+  await pass(5);
+  for (const { name } of describeShop(1).toReversed()) await operator.call("destroyService", {}, `shop-${name}`);
+  await shop.settle();
+  for (const volume of ["shop_db", "shop_log", "shop_uploads"])
+    await operator.call("removeVolume", { volume, scope: "volume" });
+  await shop.settle();
+  shop.sim.expected.clear();
+  await shop.deploy(describeShop(1, undefined, LOGGED));
+  await operator.call("stopProject", {}, "shop");
+  await shop.settle();
+  await shop.restore({ atMs, exactMs: atMs });
+  await pass(3);
+  const { sim } = await recover(shop);
+  expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});

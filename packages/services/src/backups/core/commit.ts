@@ -84,7 +84,31 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       isRemoved: undefined,
     };
   });
+  markAncestors(situation, change, operation);
   change.updateState(URGENT);
+}
+
+/**
+ * A restore can take the backups of a deleted volume with the same path. Until the next backup a recovery takes those
+ * too, so that volume's record must also say which time was restored.
+ */
+function markAncestors({ view, nowMs }: Situation, change: Transaction, operation: OperationRecord): void {
+  const { id, plan } = operation;
+  const ancestors = readVolumes(view, operation.volumes).flatMap((volume) => listAncestors(view, volume));
+  const foreign = plan?.restores?.filter(({ volume, repository }) => repository !== volume) ?? [];
+  const inherited = foreign.filter(({ repository }) => ancestors.some((one) => one.id === repository));
+  if (plan === undefined || inherited.length === 0) return;
+  const restores = inherited.map((one) => ({ ...one, volume: one.repository }));
+  const ofAncestors = { ...operation, plan: { ...plan, restores } };
+  const ids = restores.map(({ volume }) => volume);
+  change.updateVolumes(ids, (ancestor) => {
+    const lastBackupMs = findEndOfHistoryMs(view, ofAncestors, ancestor);
+    const restoredMs = findRestoredMs(ofAncestors, ancestor);
+    return {
+      replaced: { operation: id, atMs: nowMs, lastBackupMs, restoredMs },
+      earlierReturns: listEarlierReturns(ancestor, nowMs),
+    };
+  });
 }
 
 /** Returns the time to which an operation returns a volume, if it uses that volume's own backups. */
