@@ -62,6 +62,9 @@ function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: n
   const { project } = point.release;
   const newest = findNewestPoint(view, project, atMs);
   if (newest === undefined || isComplete(newest)) return undefined;
+  // Within one release, a point is also incomplete for a moment while a deploy begins. That needs no question.
+  const isReplaced = newest.unmatched.some(({ replaced }) => replaced !== undefined && replaced.atMs > point.atMs);
+  if (newest.name === point.name && !isReplaced) return undefined;
   // The time of a point is that of its newest backup. Its other volumes can be much older.
   const losesTooMuch = ({ volume }: Selection) => {
     const newestMs = measureSelections(newest.selections, volume) ?? 0;
