@@ -5,6 +5,7 @@ import type { MachineId } from "@keelson/types";
 import { isData, isWithin } from "../../data/core/volumes.ts";
 import { isFilled, isOptional } from "./assignments.ts";
 import { isDispensable } from "./holds.ts";
+import { findRestoredSet } from "./log-volumes.ts";
 import { chooseTarget, isGone } from "./machines.ts";
 import { listEarlierReturns } from "./moments.ts";
 import { describeReplaced, keepUnsavedMoves } from "./old-copies.ts";
@@ -130,8 +131,10 @@ function findEndOfHistoryMs(view: ServiceView, { plan }: OperationRecord, volume
   const restored = fromOwnBackups.find((one) => one.volume === volume.id) ?? fromOwnBackups[0];
   if (restored?.backup.stamp === undefined) return undefined;
   // Without a log, the later backups of the same history have only what the restore gives up.
-  const hasLog = plan?.empty !== undefined || fromOwnBackups.some(({ replay }) => replay !== undefined);
-  if (!hasLog && restored.volume === volume.id) return restored.backup.atMs;
+  const logs = fromOwnBackups.filter(({ replay }) => replay !== undefined);
+  const isReplayed = logs.some((log) => log.volume === volume.id || log.backup.log?.volumes.includes(volume.id));
+  const hasEmptyLog = plan?.empty !== undefined && findRestoredSet(view, volume) !== undefined;
+  if (!isReplayed && !hasEmptyLog && restored.volume === volume.id) return restored.backup.atMs;
   const { lineage } = restored.backup.stamp;
   const last = volume.backups.findLast(({ stamp }) => stamp?.lineage === lineage);
   return (last ?? restored.backup).atMs;
