@@ -474,3 +474,11 @@ it("offers no old copy of a move only because a volume that was given up has no 
   await sim.fleet.run(MINUTE_MS);
   expect(describeRescue(sim.situation, sim.volume("shop_db17"))).toContain("run: fleetctl backup restore shop-db");
 });
+
+it("refuses a rename that leaves an anonymous volume of Compose behind", async () => {
+  await using shop = await SimShop.start();
+  const define = (name: string) => [{ name, version: 1, replicas: 1, mounts: { "/data": `shop_${name}.data.1` } }];
+  await shop.deploy(define("db"));
+  const problem = /shop_db.data.1 on m\d would be left behind if this is a rename/;
+  await expect(shop.deploy(define("pg"))).rejects.toThrow(problem);
+});

@@ -1,13 +1,16 @@
-// Some volumes are named after their service: the unnamed ones, and `Volume=./data` in a `.container` file. They cannot
-// follow a rename, so a service that is destroyed and deployed under another name would start empty.
+// Some volumes are named after their service: the unnamed ones, the anonymous ones of Compose, and `Volume=./data` in a
+// `.container` file. They cannot follow a rename, so a service that is deployed under another name would start empty.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { isNameOfProject, parseReplicaUnit, replicaUnit } from "@keelson/service-records/schemas";
+import { isNameOfProject, nameInProject, parseReplicaUnit, replicaUnit } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
 import { listUnnamedTargets, listVolumes, NAMED, type StoredVolume } from "./volumes.ts";
 
-const isNamedAfter = (service: string, path: string): boolean => path.startsWith(`${NAMED}${service}.`);
+function isNamedAfter(project: string, service: string, path: string): boolean {
+  const stems = [service, `${project}_${nameInProject(project, service)}`];
+  return stems.some((stem) => path.startsWith(`${NAMED}${stem}.`));
+}
 
 function isPresent(view: ServiceView, service: string): boolean {
   const record = view.get("service", service);
@@ -17,7 +20,7 @@ function isPresent(view: ServiceView, service: string): boolean {
 /** Returns the mount points at which a service gets such a volume. */
 function listOwnTargets(proposal: Proposal): string[] {
   const volumes = listVolumes(proposal.options, replicaUnit(proposal.name, 1));
-  const own = volumes.filter(({ path }) => isNamedAfter(proposal.name, path));
+  const own = volumes.filter(({ path }) => isNamedAfter(proposal.runtime.project, proposal.name, path));
   return [...own.flatMap(({ target }) => target ?? []), ...listUnnamedTargets(proposal)];
 }
 
@@ -41,7 +44,7 @@ export function listVolumesOfFormerNames(
     if (service === undefined || !isFormerMember(service)) continue;
     for (const path of created) {
       const volume = { unit, path, machineId };
-      const target = isNamedAfter(service, path) ? recallTarget(view, volume) : unnamedVolumeTarget(path);
+      const target = isNamedAfter(project, service, path) ? recallTarget(view, volume) : unnamedVolumeTarget(path);
       if (target !== undefined && targets.includes(target)) found.push(volume);
     }
   }
