@@ -9,6 +9,7 @@ import {
   listChosenBeside,
   loadProject,
   loadProjectName,
+  nameOf,
   type Origin,
   type Project,
   type ProjectOptions,
@@ -90,6 +91,9 @@ type ListMachines = () => Promise<readonly { readonly id: string; readonly name?
 
 type Placed = Pick<ServiceEntity, "name" | "replicas" | "volumes" | "wanted" | "stopped">;
 
+const listPaths = (services: readonly Placed[]): string[] =>
+  services.flatMap(({ volumes = [] }) => volumes.map(({ path }) => path));
+
 async function translate(
   project: Project,
   listMachines: ListMachines,
@@ -103,9 +107,12 @@ async function translate(
     const { replicas = [], volumes = [] } = find(own) ?? {};
     return [...replicas, ...volumes].flatMap(({ machine }) => machine ?? []);
   };
+  const translated = new Set(Array.from(project.services.keys(), (key) => serviceName(project.name, nameOf(key))));
+  const others = existing.filter(({ name }) => !translated.has(name));
   return translateProject(project, new Map(machines.map(({ id, name = id }) => [name, id])), homes, {
     canWriteFiles: features?.has("writableFiles") ?? true,
-    volumes: existing.flatMap(({ volumes = [] }) => volumes.map(({ path }) => path)),
+    volumes: listPaths(existing),
+    volumesOfOthers: listPaths(others),
     countReplicas: (own) => find(own)?.stopped?.replicas ?? find(own)?.wanted,
     origin,
   });

@@ -6,6 +6,7 @@ import { type Deployed, NOTHING_DEPLOYED } from "./written-files.ts";
 
 const FILES = { "a.conf": "", "conf/b.conf": "", "conf/": "", model: "x".repeat(2 << 20) };
 const [KEPT, COPY] = ["/var/lib/rkt/projects/shop/a.conf", "/var/cache/rkt/files/shop.web.%i.a.conf"];
+const DIRECTORY = "/var/lib/rkt/projects/shop/conf";
 const listVolumes = (unit = "") => unit.match(/(?<=^Volume=).*/gm) ?? [];
 
 it.each<[string, Partial<Deployed>, string]>([
@@ -24,6 +25,9 @@ it.each<[string, Partial<Deployed>, string]>([
   ["volumes: [./conf/b.conf:/a, ./conf:/conf]", {}, "./conf/b.conf:/a:ro"],
   ["volumes: [./gone.db:/a]", { volumes: ["/var/lib/rkt/projects/shop/gone.db"] }, "/shop/gone.db:/a:rw"],
   ["volumes: [./a.conf:/a]\nuserns_mode: auto", {}, `${KEPT}:/a:rw,idmap`],
+  ["volumes: [./conf:/a:ro]", { volumes: [DIRECTORY] }, "./conf:/a:ro"],
+  ["volumes: [./conf:/a:ro]", { volumesOfOthers: [DIRECTORY] }, `${DIRECTORY}:/a:ro`],
+  ["volumes: [./conf:/a:ro]", { volumesOfOthers: ["/var/lib"] }, "./conf:/a:ro"],
   ["volumes: [./gone:/a:ro]", {}, "./gone/:/a:ro"],
   ["volumes: [{type: bind, source: /srv, target: /a, bind: {recursive: disabled}}]", {}, "/srv:/a:rw,bind"],
 ])("mounts %j in a cluster with %j as %s", (keys, deployed, volume) => {

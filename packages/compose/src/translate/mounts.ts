@@ -18,6 +18,14 @@ const looksLikeFile = (path: string): boolean =>
 
 const mayCreate = ({ node }: Mount): boolean => node.peek("bind")?.peek("create_host_path")?.isTrue !== false;
 
+const overlaps = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
+
+/** A service that only reads a directory stays with the machine's copy, even if its writer is not being deployed. */
+function isUsedByOthers({ name }: Project, source: string, { volumesOfOthers = [] }: Deployed): boolean {
+  const copies = volumesOfOthers.filter((path) => isWithin(path, locateCopy(name, ".")));
+  return copies.some((path) => overlaps(path, locateCopy(name, source)));
+}
+
 /**
  * Translates the `volumes` and `volumes_from` of all services, and returns those whose ports stay on one machine with their data. The services in each
  * group of `neighbours` share a machine, too.
@@ -35,8 +43,9 @@ export function translateMounts(
   const all = [...own, ...borrowed].map((mount) => relocate(mount, deployed.origin));
   const directories = all.filter((mount) => isRelative(mount) && isDirectory(mount));
   const written = directories.filter(({ isReadOnly }) => !isReadOnly);
-  const copied = directories.filter(({ source }) =>
-    written.some((other) => isWithin(source, other.source) || isWithin(other.source, source)),
+  const copied = directories.filter(
+    ({ source }) =>
+      written.some((other) => overlaps(source, other.source)) || isUsedByOthers(project, source, deployed),
   );
   const data = all.filter(
     (mount) =>

@@ -11,6 +11,8 @@ export interface Deployed {
   readonly canWriteFiles: boolean;
   /** The paths of all volumes of its services. */
   readonly volumes: readonly string[];
+  /** Those of the services that are not being translated, for example because their profile is inactive. */
+  readonly volumesOfOthers?: readonly string[];
   /** Returns the number of replicas of a service of the project. */
   readonly countReplicas: (service: string) => number | undefined;
   /** Set if the project was taken over from Docker. */
