@@ -16,6 +16,10 @@ const RECOVERY_MS = 600_000;
 /** The application writes, and a new secret reaches its replicas, within this time. */
 const SLACK_MS = 1_000;
 const ROLLOUT_MS = 30_000;
+/** A recovery asks before it loses more than this of a volume's backups. */
+const QUESTION_MS = 3_600_000;
+/** Finds the answer that takes the complete restore point. That is the point which the status has promised. */
+const ANSWER = /To (?:return all volumes|restore \S+ without that backup).*? restore (\S+) --id (\w+)/;
 
 /** What has happened in the recovered cluster. */
 interface Outcome {
@@ -24,6 +28,8 @@ interface Outcome {
   /** What the first process on each path has found there. */
   readonly found: Map<string, number | undefined>;
   plan: string;
+  /** The restore with which the operator has answered a question of the recovery. */
+  answer?: string;
 }
 
 export class Drill {
@@ -53,7 +59,16 @@ export class Drill {
     const outcome = await this.#recover(sim, inUse, running);
     this.#verifyCode(outcome);
     this.#verifySecret(outcome, running, rows?.recoverableMs ?? 0);
-    return inUse.map((volume) => this.#verifyData(volume, outcome));
+    this.#verifyQuestion(inUse, outcome);
+    const lines = inUse.map((volume) => this.#verifyData(volume, outcome));
+    return outcome.answer === undefined ? lines : ["the recovery asks which restore point to take", ...lines];
+  }
+
+  #verifyQuestion(volumes: readonly VolumeEntity[], { answer, found }: Outcome): void {
+    if (answer === undefined) return;
+    const timesMs = volumes.map(({ path }) => this.#ledger.findLastTime(path, found.get(path)) ?? -Infinity);
+    const lossMs = this.#cluster.nowMs - Math.min(...timesMs);
+    demand(lossMs > QUESTION_MS, "ends", "the recovery waits for an answer, although no volume loses an hour");
   }
 
   #hasLog(): boolean {
@@ -73,18 +88,20 @@ export class Drill {
     await using _ = sim;
     const isWorking = async () => {
       const { operations } = await user.call("listOperations", {});
-      const own = operations.filter(({ cause }) => cause === "recovery");
+      const own = operations.filter(({ id, cause }) => cause === "recovery" || id === outcome.answer);
       outcome.plan = own.flatMap(({ plan = [] }) => plan).join("\n");
       const { volumes: now } = await user.call("listVolumes", {});
       return own.some(({ end }) => end === undefined) || now.some(({ state }) => state === "lost");
     };
     for (let waitedMs = 0; await isWorking(); waitedMs += 2_000) {
       const { problems } = await user.call("getBackupStatus", {});
-      demand(
-        waitedMs < RECOVERY_MS,
-        "ends",
-        `the recovery has not: ${problems.map(({ message }) => message).join("; ")}`,
-      );
+      const messages = problems.map(({ message }) => message).join("; ");
+      demand(waitedMs < RECOVERY_MS, "ends", `the recovery has not: ${messages}`);
+      const [, volume, backup] = ANSWER.exec(messages) ?? [];
+      if (volume !== undefined && outcome.answer === undefined) {
+        const { operations } = await user.call("restoreBackup", { volume, backup });
+        outcome.answer = operations[0]?.id;
+      }
       await sim.fleet.run(2_000);
     }
     await sim.fleet.run(10_000);
