@@ -37,6 +37,7 @@ export function servicesOf(
       tls: admin?.files ?? filesToOthers(apiTls),
       membership: () => admin?.membership,
       membershipChanges,
+      quorumLossFile: admin?.quorumLossFile,
       ...(manager.kind === "systemd" ? { openVolumeHost } : {}),
     });
   };

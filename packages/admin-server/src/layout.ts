@@ -56,6 +56,11 @@ export class Layout {
     return join(this.trust, "drain.json");
   }
 
+  /** Exists from `osctl cluster recover` until the backups are suspended. */
+  get quorumLoss(): string {
+    return join(this.trust, "quorum-lost");
+  }
+
   /** etcd.service reads it, and in a cluster with mTLS does not start without it. */
   get memberVariables(): string {
     return join(this.member, "etcd.env");

@@ -172,6 +172,11 @@ export class AdminServer implements AsyncDisposable {
     };
   }
 
+  /** The file that tells the services that etcd has continued with this member alone. */
+  get quorumLossFile(): string {
+    return this.#parts.layout.quorumLoss;
+  }
+
   /** Why fleet's agent and engine must not run here. */
   get standby(): string | undefined {
     return cloneProblem(this.#parts.agent.machine) ?? this.#parts.mirrorGuard.standby;

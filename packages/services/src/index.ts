@@ -53,7 +53,7 @@ import { expirePermits } from "./replicas/controller/permits.ts";
 import { repairReplicas } from "./replicas/controller/repairs.ts";
 import { explainDrain } from "./replicas/drain.ts";
 import { controlProjectRestores } from "./restores/controller.ts";
-import { suspendIfRestored } from "./restores/recover.ts";
+import { suspendIfOutdated } from "./restores/recover.ts";
 import { maintainKeys } from "./secrets/controller.ts";
 import { maintainCertificates } from "./traffic/certificates/controller.ts";
 import { ejectOutliers } from "./traffic/ejections.ts";
@@ -69,6 +69,8 @@ export interface ServicesOptions {
   readonly membership?: () => Membership | undefined;
   /** Announces changes of the membership. */
   readonly membershipChanges?: EventSource;
+  /** Exists if etcd has continued with this machine's member alone. The controller deletes it. */
+  readonly quorumLossFile?: string;
   /** Default: this machine can neither back up nor move volumes. */
   readonly openVolumeHost?: OpenVolumeHost;
   /** The files with which this machine pulls images from the servers. */
@@ -78,7 +80,7 @@ export interface ServicesOptions {
 /** Opens the services of one fleetd. Waits for the unit manager. */
 export async function openServices(context: ServicesContext, options: ServicesOptions): Promise<Services> {
   const { stateDirectory, proxySocket, embeddedProxy, openVolumeHost, tls } = options;
-  const { membership = () => undefined, membershipChanges } = options;
+  const { membership = () => undefined, membershipChanges, quorumLossFile } = options;
   const { registry, manager, machineId, hasEngine } = context;
   const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
   const embedded = embeddedProxy ?? (proxySocket === undefined ? undefined : new EmbeddedProxy(proxySocket));
@@ -164,7 +166,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
         logUnreadable(parts, signal),
         pruneHost(parts, host, signal),
         tendContainers(parts, replicas, signal),
-        hasEngine && serveAsKeyHolder(parts, signal),
+        hasEngine && serveAsKeyHolder(parts, quorumLossFile, signal),
       ]);
     },
   };
@@ -226,7 +228,7 @@ async function tendContainers(parts: Parts, { policies }: Replicas, signal: Abor
 }
 
 /** Registers as a key holder, and stands for the controller while this machine has the cluster key. */
-async function serveAsKeyHolder(parts: Parts, signal: AbortSignal): Promise<void> {
+async function serveAsKeyHolder(parts: Parts, quorumLossFile: string | undefined, signal: AbortSignal): Promise<void> {
   const { view, keyring } = parts;
   const hasKey = Promise.withResolvers<void>();
   const register = async () => {
@@ -251,7 +253,7 @@ async function serveAsKeyHolder(parts: Parts, signal: AbortSignal): Promise<void
   const ofServices = whileElected(parts, signal, async (term) => {
     // A `rekey` may have dropped this machine while it was away. Another controller will share the key again.
     if ((await keyring.keys()).length === 0) return;
-    await suspendIfRestored(parts);
+    await suspendIfOutdated(parts, quorumLossFile);
     await Promise.all([
       new Rollouts(parts, view, term).run(),
       completeHandovers(parts, view, term),

@@ -218,6 +218,7 @@ export const BACKUP_HELP = {
     summary: "make a restored cluster the real one",
     description: `A cluster that was restored with --from-backup is a copy. It runs no scheduled jobs, orders no
       certificates, sends no notifications and makes no backups until you run this command. New off-site copies go below a new prefix, so the backups of the lost cluster stay untouched.
+      The command also resumes the backups after osctl cluster recover.
 
       The command prints a new key file, unless its output is a terminal. Store it in place of the old one.`,
     examples: ["fleetctl backup resume > new.backup-key"],

@@ -94,7 +94,8 @@ export const CLUSTER_HELP = {
       you have permanently lost half or more of the servers. Any writes that had not reached this server are lost. The
       command refuses to run if other servers still have a quorum.
 
-      Afterwards, run osctl cluster replace for each of the other servers, and do not boot their old disks.`,
+      Afterwards, run osctl cluster replace for each of the other servers, and do not boot their old disks.
+      Backups are suspended until you run fleetctl backup resume, because this server may not know the newest ones.`,
     args: ["name of the server whose data to keep"],
     examples: ["osctl cluster recover m1 --dry-run", "osctl cluster recover m1"],
   },

@@ -59,6 +59,10 @@ export async function recoverCluster(io: Io, given: string, flags: RemovalFlags)
   io.out(
     `The cluster runs again. Do not start the old disks of ${lost.join(", ")}, whose keys are still valid. Replace each of these machines with: osctl cluster replace NAME\n`,
   );
+  io.out(`If the cluster has backups, they are now suspended. fleetctl backup status shows up to which time ${machine.name} knows them.
+  - If the other servers kept running after that time, restore their newer off-site backups with: osctl cluster init --from-backup KEY_FILE
+  - Otherwise, run: fleetctl backup resume > NEW_KEY_FILE
+`);
 }
 
 const REPLACE = "use osctl cluster replace to replace a lost machine";

@@ -7,6 +7,7 @@ import type { Output } from "@keelson/admin-client/calls";
 import { EtcdError } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
 import { run } from "@keelson/host/command";
+import { replaceFile } from "@keelson/host/files";
 import { asRoot } from "@keelson/host/stream-command";
 import { readEtcdUnit, SET_DATA_ASIDE } from "../etcd-unit.ts";
 import { peerUrl } from "../layout.ts";
@@ -32,7 +33,7 @@ sync -f "$1"`;
 /** The calls with which a cluster comes back after the loss of its quorum. */
 export const RECOVER: Handlers<"stand-alone" | "restore"> = {
   async "stand-alone"(call) {
-    const { agent, services, reconciler, etcd } = call;
+    const { agent, services, reconciler, etcd, layout } = call;
     if (services.start === undefined) throw new ApiError(409, "this machine has no member of etcd");
     const members = await etcd.cluster.memberList().catch((error: unknown) => {
       if (!(error instanceof EtcdError)) throw error;
@@ -43,6 +44,8 @@ export const RECOVER: Handlers<"stand-alone" | "restore"> = {
       throw new ApiError(409, "etcd has a quorum; osctl cluster replace makes a lost machine again");
     }
     const { state, settings } = agent.machine;
+    // This comes first, because the controller may delete backups as soon as etcd answers.
+    await replaceFile(layout.quorumLoss, "", { mode: 0o600 });
     await reconciler.exclusively(async () => {
       try {
         await services.runMember(state, settings.address.host, true);

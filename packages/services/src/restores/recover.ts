@@ -1,5 +1,7 @@
 // Adapts the records of a lost cluster, which etcd's snapshot has brought back, to the new one.
 
+import { rm } from "node:fs/promises";
+import { readOptional } from "@keelson/host/optional";
 import { pauseReceivers } from "@keelson/notifications";
 import type { Parts } from "@keelson/service-records";
 import { deriveIdentity, NO_CLUSTER_KEY, parseKeys } from "@keelson/service-records";
@@ -41,10 +43,10 @@ async function markAsCopy(parts: Parts): Promise<void> {
 }
 
 /**
- * Suspends the backups if etcd has just been restored from a snapshot. The restored records do not list the later backups, so the next prune
- * would delete them. A restore skips a billion revisions, while a running cluster rewrites these settings every hour.
+ * Suspends the backups if the records may have gone back in time, because they come from a snapshot or from a member
+ * that has lost its quorum. Such records do not list the later backups, so the next prune would delete them.
  */
-export async function suspendIfRestored(parts: Parts): Promise<void> {
+export async function suspendIfOutdated(parts: Parts, quorumLossFile: string | undefined): Promise<void> {
   const { view, registry } = parts;
   const hasBackups =
     view.single("backup")?.location !== undefined ||
@@ -52,8 +54,11 @@ export async function suspendIfRestored(parts: Parts): Promise<void> {
       .all("volume")
       .values()
       .some(({ backups }) => backups.length > 0);
-  if (hasBackups && registry.revision - view.unchanged("cluster", "backup").modRevision >= 1e9)
-    await suspendBackups(parts);
+  // A restore skips a billion revisions, while a running cluster rewrites these settings every hour.
+  const isRestored = registry.revision - view.unchanged("cluster", "backup").modRevision >= 1e9;
+  const hasLostQuorum = quorumLossFile !== undefined && (await readOptional(quorumLossFile)) !== undefined;
+  if (hasBackups && (isRestored || hasLostQuorum)) await suspendBackups(parts);
+  if (hasLostQuorum) await rm(quorumLossFile, { force: true });
 }
 
 /** `fleetctl secret import-key`. If no online server has the key, this cluster was started from a snapshot. */

@@ -10,7 +10,7 @@ import { isOpen } from "../core/catalog.ts";
 import { confineHandlers } from "../credentials/api.ts";
 import { createDeployHandlers } from "../handlers/deploys.ts";
 import { createVolumeHandlers } from "../handlers/volumes.ts";
-import { adoptRecords } from "../restores/recover.ts";
+import { adoptRecords, suspendIfOutdated } from "../restores/recover.ts";
 import { proposalOf, type SimService, type SimServices } from "./sim-services.ts";
 import { makeContentId, makeRecipient } from "./test-cluster.ts";
 import { writeService } from "./write-service.ts";
@@ -118,6 +118,11 @@ export class SimOperator {
   /** The step of `--from-backup` that follows the restore of etcd. */
   adoptRecords(adoption: Parameters<typeof adoptRecords>[1]): Promise<void> {
     return this.#sim.fleet.drive(adoptRecords(this.#parts, adoption));
+  }
+
+  /** The first step of a newly elected controller. */
+  suspendIfOutdated(quorumLossFile: string): Promise<void> {
+    return this.#sim.fleet.drive(suspendIfOutdated(this.#parts, quorumLossFile));
   }
 
   setSecret(name: string, value: string): Promise<CallResponse<"setSecret">> {

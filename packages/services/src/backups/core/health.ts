@@ -28,7 +28,7 @@ const LOG_GRACE_MS = HOUR_MS;
 /** A loss of data may have been intended, so it is an error only at first, and is then mentioned for a while. */
 const [LOSS_ERROR_MS, LOSS_WARNING_MS] = [3 * DAY_MS, 30 * DAY_MS];
 const SUSPENDED_WARNING =
-  "this cluster was started from a backup, and makes no scheduled backups. Unless this is a drill, run fleetctl backup resume > KEY_FILE";
+  "this cluster makes no scheduled backups, because it was recovered from a snapshot or from one server, and may not know the newest ones. To continue with its data, run fleetctl backup resume > KEY_FILE. To get the newest off-site backups instead, use osctl cluster init --from-backup";
 
 export interface Outcome {
   readonly succeededMs: number | undefined;

@@ -16,7 +16,7 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
   const settings = view.single("backup");
   if (settings?.isSuspended)
     throw new ServiceError(
-      "this cluster was started from a backup, and deletes none until you run fleetctl backup resume",
+      "this cluster has been recovered, and deletes no backup until you run fleetctl backup resume",
     );
   const listed = new Set(findVolumes(situation, name).flatMap((one) => [one, ...listAncestors(view, one)]));
   const volumes = [...listed].filter(({ backups }) => backups.some((one) => one.id === id));
