@@ -11,15 +11,15 @@ import { listStretches, selectCover } from "./stretches.ts";
 import { isTimelineCurrent } from "./timeline.ts";
 
 /** Returns the first backup of a series of which the state only knows the base. */
-function createShipment(
-  view: ServiceView,
-  log: VolumeRecord,
-  { series, snapshot, atMs }: LogEnd,
-  location: string,
-): Backup[] {
+function createShipment(view: ServiceView, log: VolumeRecord, end: LogEnd, location: string): Backup[] {
+  const { series, snapshot } = end;
   const data = findLoggedSet(view, log)?.data ?? [];
   if (data.length === 0 || data.some((volume) => listBases(volume, series).length === 0)) return [];
   const volumes = data.map(({ id }) => id);
+  // The limit only concerns a series that had begun by then.
+  const limitMs = limitEnd(end, log.replaced);
+  const hasBegun = data.every((volume) => listBases(volume, series).some((base) => base.atMs <= limitMs));
+  const atMs = hasBegun ? limitMs : end.atMs;
   // For a week, a log keeps what continues the last backups that a recovery knows.
   const basesMs = data.map((volume) => listBases(volume, series).at(-1)?.atMs ?? atMs);
   const sinceMs = Math.max(atMs - WEEK_MS, Math.min(atMs - DAY_MS, ...basesMs));
