@@ -3,6 +3,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
+import { planOwners } from "../../src/credentials/core/owners.ts";
 import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
@@ -320,4 +321,30 @@ it("recovers to the time of a restore that took the backups of a deleted volume"
   await pass(3);
   const { sim } = await recover(shop);
   expect(sim.view.get("restore", "shop")?.choices.map(({ replay }) => replay?.untilMs)).toContain(atMs);
+});
+
+it("brings back the deleted volumes of a destroyed service in one operation, which keeps them on one machine", async () => {
+  const { shop, sim, operator, pass, now } = await start();
+  // The simulator does not run the controller that remembers when a service was destroyed.
+  const trackOwners = () => {
+    for (const { conditions, writes } of planOwners(sim.view, now())) sim.fleet.etcd.commit(conditions, writes);
+  };
+  trackOwners();
+  const atMs = now();
+  await pass(2);
+  for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+  await shop.settle();
+  trackOwners();
+  for (const volume of ["shop_db", "shop_log"]) await operator.call("removeVolume", { volume, scope: "volume" });
+  await shop.settle();
+  await sim.skip(HOUR_MS);
+
+  const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+  await using copy = recovery.sim;
+  await copy.fleet.run(2 * MINUTE_MS);
+
+  const { id: logId } = copy.volume("shop_log");
+  const restore = [...copy.view.all("operation").values()].find(({ volumes }) => volumes.includes(logId));
+  expect(restore?.volumes).toContain(copy.volume("shop_db").id);
+  expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
 });

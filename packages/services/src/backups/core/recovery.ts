@@ -5,7 +5,7 @@ import type { OperationRecord, VolumeRecord } from "@keelson/service-records/sch
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
-import { findQuestion, isDispensable, listRecoveryChoices } from "./holds.ts";
+import { findQuestion, isDispensable, listOpenRestores, listRecoveryChoices } from "./holds.ts";
 import { listMissingLabels } from "./labels.ts";
 import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
@@ -14,7 +14,7 @@ import { createOperation, listHolding, listWaitingUnits } from "./queue.ts";
 import { formatInstant } from "./sources.ts";
 import { describeSurvivor, isOnlySurvivor } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { findGroup, findUsersMachine, listUsers, listVolumesOn } from "./usage.ts";
+import { findGroup, findUsersMachine, type Group, listUsers, listVolumesOn, readVolumes } from "./usage.ts";
 
 const RETRY_MS = 5 * MINUTE_MS;
 
@@ -52,6 +52,15 @@ export function requireBackupUntil(view: ServiceView, atMs: number | undefined):
   );
 }
 
+/** No pin says which deleted volumes belong together, so those that a project had on one machine return to one machine. */
+function groupRemoved(view: ServiceView, volume: VolumeRecord): Group {
+  const restore = listOpenRestores(view).find(({ choices }) => choices.some((one) => one.volume === volume.id));
+  const ofProject = readVolumes(view, restore?.choices.map((one) => one.volume) ?? [volume.id]);
+  const removed = ofProject.filter(({ isRemoved, machineId }) => isRemoved && machineId === volume.machineId);
+  const homeId = findUsersMachine(view, volume);
+  return { units: [], volumes: removed.filter((one) => findUsersMachine(view, one) === homeId), others: [] };
+}
+
 /** Returns the operation that restores a lost volume, or why it cannot start yet. */
 export function planRecovery(situation: Situation, volume: VolumeRecord): OperationRecord | Obstacle {
   const { view, nowMs } = situation;
@@ -74,7 +83,7 @@ export function planRecovery(situation: Situation, volume: VolumeRecord): Operat
   if (companions.some((one) => one.isLost && isAwaited(view, one)))
     return { reason: "it follows the other volumes of its service", needs: "start" };
   try {
-    const group = volume.isRemoved ? { units: [], volumes: [volume], others: [] } : findGroup(view, machineId, [path]);
+    const group = volume.isRemoved ? groupRemoved(view, volume) : findGroup(view, machineId, [path]);
     const { atMs, exactMs } = view.single("backup")?.recovery ?? {};
     const request = { machineId: chooseTarget(view, group, isOnline(view, homeId) ? homeId : heir), atMs, exactMs };
     const operation = createOperation(situation, {
