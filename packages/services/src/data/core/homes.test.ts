@@ -33,3 +33,9 @@ it("never takes a service away from its data", () => {
   cluster.deploy(define("db", "m2"));
   expect(cluster.view.fleet.pin("db@1.service")?.machineId).toBe("m1");
 });
+
+it("lets no restore start a service whose volumes are on different machines", () => {
+  const cluster = new TestCluster().pin("rows.volume", ["/var/lib/shared"]).pin("log.volume", ["/var/lib/log"], "m2");
+  const saved = { ...define("db", undefined, "StateDirectory=log"), places: undefined };
+  expect(() => cluster.restore(saved)).toThrow("no machine has all its volumes");
+});

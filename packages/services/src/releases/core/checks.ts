@@ -104,11 +104,12 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
     if (runtime.network === "host" && runtime.ports.some((one) => one.port === port))
       refuse(`Listen=${port}`, "is the port on which the replicas themselves listen: choose another one");
   }
-  if (kind === "revision") checkOwnMachine(view, proposal);
-  if (kind !== "revision" || proposal.places === undefined) return;
+  if (kind !== "revision") return;
+  checkOwnMachine(view, proposal);
+  checkVolumes(view, proposal);
+  if (proposal.places === undefined) return;
   // The proxy would reach such a port on the loopback interface of the machine.
   if (runtime.network === "none" && runtime.ports.length > 0) refuse("Port=", "needs a container with a network");
-  checkVolumes(view, proposal);
   const machines = view.machinesFor(record.wanted);
   if (machines.length === 0) refuse("MachineMetadata=", "fits no machine (see: fleetctl list-machines)");
   if (!machines.some((id) => id.startsWith(requirements.machineId ?? "")))
