@@ -61,7 +61,8 @@ export const VOLUME_HELP = {
       is being restored, the command keeps the data that a machine still has, instead of its backup.
 
       To return to an earlier old copy, add --id. An old copy with changes that are in no backup stays until you delete
-      it with fleetctl volume rm --old-copies.`,
+      it with fleetctl volume rm --old-copies. If only some volumes of a project still have that copy, add --force to
+      return those and the release, and to leave the others as they are.`,
     args: ["a project, a volume, or a service or unit to select all of its volumes"],
     examples: ["fleetctl volume undo db"],
   },

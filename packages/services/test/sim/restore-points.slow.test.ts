@@ -50,6 +50,20 @@ it("returns a project to the data and the release of some time, and back again",
   expect(await versions()).toBe("v2 on 2");
 });
 
+it("returns to the old copy of one volume although the other one's machine was lost, if the user insists", async () => {
+  const { shop, sim, operator } = await start();
+  const { machineId: lostId } = sim.volume("shop_uploads");
+  const { machineId } = sim.volume("shop_db");
+  sim.fleet.machines.find(({ id }) => id === lostId)?.kill();
+  sim.removed.push(lostId);
+  await sim.fleet.run(MINUTE_MS);
+  await shop.restore({ machineId });
+  const backup = sim.volume("shop_db").oldCopies.at(-1)?.restore;
+  await expect(shop.restore({ backup }, "undoVolume")).rejects.toThrow(`undo shop --id ${backup} --force`);
+  expect(await shop.restore({ backup, isForced: true }, "undoVolume")).toContain("returned to the data");
+  expect(await operator.listRunning("web")).toEqual(["v1"]);
+});
+
 it("restores a project in place, and keeps the previous data for a week", async () => {
   const { shop, sim, now, versions } = await start();
   const atMs = now();

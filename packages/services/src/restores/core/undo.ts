@@ -59,14 +59,14 @@ function findLastTarget(view: ServiceView, project: string): Target {
     );
   if (lacking !== undefined)
     throw new ServiceError(
-      `the volume ${formatName(lacking)} no longer has its data from before the restore of ${project}. Use a restore point instead (see: fleetctl backup list ${project})`,
+      `the volume ${formatName(lacking)} no longer has its data from before the restore of ${project}. Use a restore point instead, or name an old copy of the other volumes with --id (see: fleetctl backup list ${project})`,
     );
   const groups = Map.groupBy(listReplaced(view, undone), ({ replaced }) => replaced?.operation);
   return { groups: [...groups.values()], release: undone.previous, atMs: undone.createdMs };
 }
 
 /** @throws ServiceError */
-function findChosenTarget(view: ServiceView, project: string, id: string): Target {
+function findChosenTarget(view: ServiceView, project: string, id: string, isForced = false): Target {
   requireFeature(view, "oldCopies");
   const volumes = [...view.all("volume").values()].filter((volume) => findCopy(volume, id) !== undefined);
   const copy = volumes[0] && findCopy(volumes[0], id);
@@ -76,12 +76,12 @@ function findChosenTarget(view: ServiceView, project: string, id: string): Targe
     throw new ServiceError(
       `that is an old copy of ${volumes.map(formatName).join(", ")} alone: name one of these volumes`,
     );
-  // The release must not run on today's data in a volume whose copy is gone.
+  // The release may not fit today's data in a volume whose copy is gone.
   const listed = readVolumes(view, Object.keys(view.get("saved", copy.release)?.volumes ?? {}));
   const lacking = listed.find((volume) => !volumes.includes(volume) && volume.replaced !== undefined);
-  if (lacking !== undefined)
+  if (lacking !== undefined && !isForced)
     throw new ServiceError(
-      `the volume ${formatName(lacking)} no longer has the old copy ${id}. To read the others, use fleetctl backup exec or cat with --id ${id}`,
+      `the volume ${formatName(lacking)} no longer has the old copy ${id}. To return only the other volumes and the release, run fleetctl volume undo ${project} --id ${id} --force. To read them, use fleetctl backup exec or cat with --id ${id}`,
     );
   const groups = Map.groupBy(volumes, (volume) => findCopy(volume, id)?.operation);
   return { groups: [...groups.values()], release: copy.release, atMs: copy.atMs };
@@ -123,7 +123,7 @@ export function orderProjectUndo(
   if (isUnderway && last.operations.every(isSame)) return last;
   requireIdle(view, project);
   const { groups, release, atMs } =
-    id === undefined ? findLastTarget(view, project) : findChosenTarget(view, project, id);
+    id === undefined ? findLastTarget(view, project) : findChosenTarget(view, project, id, request.isForced);
   requireVolumes(view, project, release, groups.flat());
   const draft: ProjectRestore = {
     id: createId(),
