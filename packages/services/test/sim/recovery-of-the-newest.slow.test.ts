@@ -348,3 +348,45 @@ it("brings back the deleted volumes of a destroyed service in one operation, whi
   expect(restore?.volumes).toContain(copy.volume("shop_db").id);
   expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
 });
+
+describe("a recovery to a release from before a volume was added", () => {
+  const stateful = { version: 1, replicas: 1, minReadyMs: 0, declared: ["/data"] };
+
+  it("waits for the operator if that volume has days of backups", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const files = { ...stateful, name: "files", image: "files:1", mounts: { "/data": "shop_files" }, after: ["db"] };
+    const withoutUploads = describeShop(1).filter(({ name }) => name !== "web");
+    await operator.deploy(withoutUploads, { isPruning: true, forgetData: ["shop_uploads"] });
+    await shop.settle();
+    await pass(3);
+    await operator.deploy([...withoutUploads, files]);
+    await operator.settle();
+    failBackups(sim, ROWS);
+    await sim.skip(HOUR_MS);
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const { plan, started } = await recover(shop);
+    expect(plan).toBe("shop waits until you have chosen a restore point");
+    expect(started).toEqual([]);
+  });
+
+  it("returns the service that has changed to that volume together with its clients", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const search = { ...stateful, name: "search", image: "search:1", mounts: { "/data": "shop_index" } };
+    const describeWithSearch = (version: number, db: Partial<FileService>) => [
+      search,
+      ...describeShop(version, undefined, db).map((one) => (one.isJob ? { ...one, after: ["db", "search"] } : one)),
+    ];
+    await shop.deploy(describeWithSearch(1, {}));
+    await operator.call("runBackup", { volumes: [] });
+    await pass(3);
+    const upgraded = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    await operator.deploy(describeWithSearch(2, upgraded), { forgetData: ["shop_db"] });
+    await operator.settle();
+    failBackups(sim, "/var/lib/rkt/volumes/shop_index");
+    await operator.call("runBackup", { volumes: ["shop_db17"] });
+    await pass(3);
+    const { user } = await recover(shop);
+    expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v1"]]);
+  });
+});

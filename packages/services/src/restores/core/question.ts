@@ -68,7 +68,8 @@ function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: n
   // The time of a point is that of its newest backup. Its other volumes can be much older.
   const losesTooMuch = ({ volume }: Selection) => {
     const newestMs = measureSelections(newest.selections, volume) ?? 0;
-    const chosenMs = measureSelections(point.selections, volume) ?? Infinity;
+    // A volume that the point does not have loses all that it has got since.
+    const chosenMs = measureSelections(point.selections, volume) ?? Math.max(point.atMs, volume.scheduledMs ?? 0);
     return newestMs - chosenMs > LOSS_MAX_MS;
   };
   if (!newest.selections.some(losesTooMuch)) return undefined;

@@ -52,17 +52,21 @@ function listOutpaced(view: ServiceView, { release, selections }: RestorePoint, 
   const earlier = Object.keys(release.services);
   const hasLostService = earlier.some((name) => !members.includes(name));
   const hasLostDependent = [...changed].some(([volume, saved]) => hashSavedCode(view, volume, release) !== saved);
-  if (!hasLostService && !hasLostDependent && successors.length === 0) return own;
+  if (!hasLostService && !hasLostDependent && !hasGivenUpVolume(view, release)) return own;
   // A later service with data of its own stays, or the project would go on without that data.
   const stateless = members.filter((name) => listStoredVolumes(view, name).length === 0);
   return [...new Set([...own, ...earlier, ...stateless])].sort();
 }
 
+const hasGivenUpVolume = (view: ServiceView, { volumes }: SavedRelease): boolean =>
+  readVolumes(view, Object.keys(volumes)).some((volume) => readCode(view, volume) === undefined);
+
 /** Returns the volumes that may have replaced one of a release, as in a major upgrade, and still await their first backup. */
-function listUnsavedSuccessors(view: ServiceView, { project, volumes }: SavedRelease): VolumeRecord[] {
-  const hasGivenUp = readVolumes(view, Object.keys(volumes)).some((volume) => readCode(view, volume) === undefined);
+function listUnsavedSuccessors(view: ServiceView, release: SavedRelease): VolumeRecord[] {
+  if (!hasGivenUpVolume(view, release)) return [];
+  const { project, volumes } = release;
   const isUnsaved = ({ scheduledMs, backups }: VolumeRecord) => scheduledMs !== undefined && backups.length === 0;
-  const later = hasGivenUp ? [...view.all("volume").values()].filter(({ id }) => !Object.hasOwn(volumes, id)) : [];
+  const later = [...view.all("volume").values()].filter(({ id }) => !Object.hasOwn(volumes, id));
   return later.filter((volume) => isUnsaved(volume) && findProject(view, volume) === project);
 }
 
