@@ -176,6 +176,23 @@ it("reports a database that was emptied together with its log, and offers all co
   expect(plan.join()).toContain("and its log");
 });
 
+it("reports a loss of data until a restore has returned to a time before it", async () => {
+  const { shop, sim, operator, problems } = await start({});
+  const intact = sim.volume("shop_db").backups.at(-1)?.id;
+  sim.disks.fileCount = 0;
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await shop.settle();
+  const { plan } = await operator.call("planRestore", { volume: "shop_db" });
+  expect(plan.join()).toContain(`The last backup before the loss is ${intact}`);
+  await shop.restore({ volume: "shop_db" });
+  expect(await problems()).toContain("it seems to have lost its data");
+  sim.disks.fileCount = 1;
+  await shop.restore({ volume: "shop_db", backup: intact });
+  expect(await problems()).not.toContain("it seems to have lost its data");
+  await shop.restore({ volume: "shop_db" });
+  expect(await problems()).not.toContain("it seems to have lost its data");
+});
+
 describe("an imported volume that no service uses", () => {
   async function startWithImport() {
     const story = await start({});

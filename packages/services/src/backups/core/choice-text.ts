@@ -5,6 +5,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, Choice, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { hashCode } from "./code.ts";
+import { isLossPresent } from "./loss.ts";
 import { findChosenBackup, formatInstant } from "./sources.ts";
 import { findPeriod } from "./timeline.ts";
 import type { Situation } from "./transaction.ts";
@@ -39,7 +40,20 @@ export function describeChoices({ view, nowMs }: Situation, choices: readonly Ch
     const how = replay === undefined ? `the backup ${backup.id}` : `the backup ${backup.id} and its log`;
     return `${name} returns to ${formatInstant(atMs)} (${how}), and loses ${loss}`;
   });
-  return [...lines, ...choices.flatMap((choice) => warnOfPartialLog(view, choices, choice))];
+  const losses = choices.flatMap((choice) => warnOfLoss(view, choices, choice));
+  return [...lines, ...losses, ...choices.flatMap((choice) => warnOfPartialLog(view, choices, choice))];
+}
+
+function warnOfLoss(view: ServiceView, choices: readonly Choice[], choice: Choice): string[] {
+  const volume = view.get("volume", choice.from?.repository ?? "");
+  if (volume === undefined || choice.replay !== undefined) return [];
+  const momentMs = findMomentMs(view, choices, choice);
+  const isEarlier = ({ loss }: Backup) => loss !== undefined && loss.atMs <= momentMs;
+  const intact = volume.backups.findLast((one) => isEarlier(one) && isLossPresent(volume, one));
+  if (intact === undefined) return [];
+  return [
+    `WARNING: the volume ${formatName(volume)} seems to have lost its data before that time. The last backup before the loss is ${intact.id}, from ${formatInstant(intact.atMs)}`,
+  ];
 }
 
 /** Keelson cannot see which volumes a log covers. One with a database's dumps only returns to its base backup. */

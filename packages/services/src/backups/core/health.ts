@@ -9,6 +9,7 @@ import { mayHaveMigrated } from "../../core/older-versions.ts";
 import { suggestRestores } from "./choice-text.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
+import { isLossPresent } from "./loss.ts";
 import { findLocation, isGone } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
 import { hasUnsavedChanges, identifyCopy } from "./old-copies.ts";
@@ -191,14 +192,14 @@ function findLastIntact(view: ServiceView, volume: VolumeRecord, base: Backup): 
   return shipments.find(endsLog) ?? base;
 }
 
-/** Names the backups from before a sudden loss of data or a failed migration, until the volume is restored. */
+/** Names the backups from before a sudden loss of data or a failed migration, until a restore has undone that. */
 function listProtected({ view, nowMs }: Situation, volume: VolumeRecord): Problem[] {
   const backups = volume.backups.filter(({ atMs }) => atMs > (volume.replaced?.atMs ?? 0));
   const offer = (backup: Backup) =>
     `The backup of ${formatTime(backup.atMs)} is kept. To return to it, run ${suggestRestores(view, [[volume, backup]]).join()}`;
-  const losses = backups.flatMap((backup) => {
+  const losses = volume.backups.flatMap((backup) => {
     const { loss } = backup;
-    if (loss === undefined || nowMs - loss.atMs >= LOSS_WARNING_MS) return [];
+    if (loss === undefined || !isLossPresent(volume, backup) || nowMs - loss.atMs >= LOSS_WARNING_MS) return [];
     if (backup.log !== undefined) {
       const text = `${loss.message} on ${formatTime(loss.atMs)}, so the log has begun again with a new backup of the data. Earlier times stay restorable. Leave it to Keelson to delete files there`;
       return nowMs - loss.atMs < LOSS_ERROR_MS ? warn(text) : [];

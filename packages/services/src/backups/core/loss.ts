@@ -35,3 +35,11 @@ export function addBackup({ backups, arrivedMs = 0, replaced }: VolumeRecord, ne
     message === undefined ? one : { ...one, loss: one.loss ?? { message, atMs: next.atMs } };
   return [...backups.map((one) => (one === earlier.at(-1) ? mark(one) : one)), next];
 }
+
+/** Reports whether a backup marks a loss that is still a part of the volume's history. A restore to a later time repairs nothing. */
+export function isLossPresent({ replaced }: VolumeRecord, { atMs, loss }: Backup): boolean {
+  if (loss === undefined) return false;
+  if (atMs > (replaced?.atMs ?? 0)) return true;
+  // Imported data has no gaps, and no earlier history either.
+  return replaced?.gaps?.every(({ fromMs, untilMs }) => loss.atMs <= fromMs || loss.atMs > untilMs) === true;
+}
