@@ -165,7 +165,7 @@ it("restores no deleted volume without the log that continues it", async () => {
   await expect(restored).rejects.toThrow("To replay it, use fleetctl backup restore shop.");
 });
 
-it("recovers a deleted project with its release, if it has been deployed again and has no new backup", async () => {
+it("recovers a deleted project only on request, if it has been deployed again and has no new backup", async () => {
   const { shop, sim, operator } = await start({});
   const backups = ["shop_db", "shop_uploads"].map((name) => sim.volume(name).backups.at(-1)?.id);
   for (const name of ["web", "migrate", "db"]) await operator.call("destroyService", {}, `shop-${name}`);
@@ -176,7 +176,12 @@ it("recovers a deleted project with its release, if it has been deployed again a
   await shop.deploy(describeShop(2));
   await sim.fleet.run(MINUTE_MS);
   const recovered = await recover(shop);
-  expect(recovered.plan).toContain("shop-web returns to the image web:1");
+  expect(recovered.started).toEqual([]);
+  const { problems } = await recovered.user.call("getBackupStatus", {});
+  expect(problems.map(({ message }) => message).join()).toContain("run fleetctl backup restore shop.");
+  await recovered.user.call("restoreBackup", { volume: "shop" });
+  await recovered.sim.fleet.run(2 * MINUTE_MS);
+  expect(await recovered.user.listRunning("web")).toEqual(["v1"]);
   const operations = [...recovered.sim.view.all("operation").values()].filter(({ kind }) => kind === "restore");
   const restores = operations.flatMap(({ plan }) => plan?.restores ?? []);
   expect(new Set(restores.map(({ backup }) => backup.id))).toEqual(new Set(backups));

@@ -31,12 +31,24 @@ export const listAncestors = (view: ServiceView, volume: VolumeRecord): VolumeRe
     .filter((other) => other.id !== volume.id && other.path === volume.path && listPins(view, other).length === 0)
     .sort((a, b) => (b.backups.at(-1)?.atMs ?? 0) - (a.backups.at(-1)?.atMs ?? 0));
 
+/**
+ * Reports whether a recovery may give a volume the backups of an ancestor. That data may have been deleted on purpose,
+ * so the operator must have asked for it, with an earlier restore or with a time from before the volume.
+ */
+export function mayInherit(volume: VolumeRecord, ancestor: VolumeRecord, wantedMs: number): boolean {
+  const isRestored = volume.replaced !== undefined && volume.replaced.operation === ancestor.replaced?.operation;
+  const createdMs = Math.min(volume.scheduledMs ?? Infinity, volume.unscheduledMs ?? Infinity);
+  return isRestored || wantedMs < createdMs;
+}
+
 type Query = Pick<OperationRecord, "kind" | "request" | "volumes"> & Partial<Pick<OperationRecord, "cause">>;
 
 /** Returns the backup that a request selects for one volume, regardless of logs. @throws ServiceError */
-export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, request, volumes }: Query): Choice {
+export function chooseBackup(view: ServiceView, volume: VolumeRecord, query: Query): Choice {
+  const { kind, cause, request, volumes } = query;
   const { backup: id, atMs = Infinity, from } = request;
-  const ancestors = kind === "test" ? [] : listAncestors(view, volume);
+  const earlier = kind === "test" ? [] : listAncestors(view, volume);
+  const ancestors = earlier.filter((one) => cause !== "recovery" || mayInherit(volume, one, atMs));
   const origins =
     from === undefined
       ? [volume, ...ancestors]
@@ -47,6 +59,10 @@ export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, re
   }
   const [origin = volume] = origins;
   const name = formatName(origin);
+  if (earlier.some((one) => !ancestors.includes(one) && one.backups.length > 0))
+    throw new ServiceError(
+      `${name} has no usable backup, but an earlier volume of that name has. To return to that data and its release, run fleetctl backup restore ${findProject(view, volume) ?? "PROJECT"}. For the data alone, name the volume and add --machine. To start without it, use fleetctl move --forget-data`,
+    );
   if (origin.backups.length === 0 && kind === "test")
     throw new ServiceError(`${name} has no backup yet: run fleetctl backup run ${quoteShellWord(name)}`);
   if (origin.backups.length === 0 && request.machineId !== undefined)

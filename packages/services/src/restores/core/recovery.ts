@@ -12,7 +12,7 @@ import { findProject, hashSavedCode, listDependents, readCode } from "../../back
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
-import { findChosenBackup } from "../../backups/core/sources.ts";
+import { findChosenBackup, mayInherit } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readVolumes } from "../../backups/core/usage.ts";
 import { listStoredReleases } from "../../core/catalog.ts";
@@ -79,6 +79,12 @@ function hasMovedOn(view: ServiceView, project: string, choice: Choice, atMs: nu
   return last?.stamp?.release?.startsWith(`${project}.`) === false;
 }
 
+/** Reports whether a choice would bring back data that the operator has deleted, and has not asked for since. */
+function isUnwantedInheritance(view: ServiceView, choice: Choice, atMs: number): boolean {
+  const [volume, origin] = readVolumes(view, [choice.volume, choice.from?.repository ?? choice.volume]);
+  return volume !== undefined && origin !== undefined && origin !== volume && !mayInherit(volume, origin, atMs);
+}
+
 /** Reports whether a project had services at some time. */
 function hasExisted(view: ServiceView, { release }: RestorePoint, atMs: number): boolean {
   const isLater = (name: string) => (view.get("owner", name)?.destroyedMs ?? 0) > atMs;
@@ -137,6 +143,7 @@ function planReturn(
       `at that time, ${project} had a volume that has been deleted together with its backups. Repeat the command with a later time or with none. To start with that volume empty, then use fleetctl backup restore ${project} --id ${point.anchor.id}`,
     );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
+  if (own.some((choice) => isUnwantedInheritance(view, choice, atMs))) return undefined;
   const secrets = selectReturningSecrets(view, point.release, own);
   const outpaced = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point, own);
   // Nobody can give the consent that a restore would need for these.
