@@ -487,3 +487,14 @@ it("refuses a rename that leaves an anonymous volume of Compose behind", async (
   const problem = /shop_db.data.1 on m\d would be left behind if this is a rename/;
   await expect(shop.deploy(define("pg"))).rejects.toThrow(problem);
 });
+
+it("offers no backup as the way back from a restore in place, if that backup lacks the changes in the log", async () => {
+  const { shop, operator, pass, now } = await start();
+  await pass(2);
+  const atMs = now() - MINUTE_MS;
+  await operator.call("scale", { replicas: 0 }, "shop-db");
+  await shop.settle();
+  const request = { volume: "shop-db", atMs, isInPlace: true };
+  expect(await shop.restore(request)).toContain("--in-place --id");
+  expect(await shop.restore(request)).toMatch(/had not replayed its log yet; to return to its data, repeat it$/);
+});

@@ -5,6 +5,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, Phase, Plan, Restore } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { findFetcher } from "./assignments.ts";
+import { UNREPLAYED_WAY_BACK } from "./replay.ts";
 import { ONLY_READ, type Success } from "./results.ts";
 import { formatInstant, formatTime } from "./sources.ts";
 import { formatName, readVolumes } from "./usage.ts";
@@ -125,6 +126,7 @@ function describeSwitch({ view, operation: { id, kind, volumes, stoppedMs }, pla
   const isRunning = plan.units?.some((unit) => view.fleet.states(unit).get(plan.targetId ?? "")?.isLaunched);
   const pause = plan.sourceId === undefined ? "" : `paused ${formatSeconds(nowMs - (stoppedMs ?? nowMs))}, `;
   const outcome = isRunning ? `${pause}ready on ${target}` : `now on ${target}`;
+  if ((plan.unreplayed ?? []).length > 0) return `${outcome}. ${UNREPLAYED_WAY_BACK}`;
   const commands = readVolumes(view, plan.cleared ?? []).flatMap((one) => {
     const saved = one.backups.findLast(({ replacedMs }) => replacedMs !== undefined);
     return saved ? `fleetctl backup restore ${quoteShellWord(formatName(one))} --in-place --id ${saved.id}` : [];

@@ -10,6 +10,10 @@ import { listUsers } from "./usage.ts";
 /** The inconsistency of the backup that a restore in place must make of such a volume. It is restored only if the operator names it. */
 export const UNREPLAYED = "its service had not replayed the log after the previous restore";
 
+/** The backup that a restore in place makes of such data lacks the changes in the log, so it is no way back. */
+export const UNREPLAYED_WAY_BACK =
+  "The previous restore had not replayed its log yet; to return to its data, repeat it";
+
 /** Returns the log with which a volume was restored, if the volume has had no backup since. */
 export function findRestoredLog(view: ServiceView, volume: VolumeRecord): VolumeRecord | undefined {
   const { replaced, backups } = volume;

@@ -6,6 +6,7 @@ import { listRecoveryChoices, listReturning } from "../../backups/core/holds.ts"
 import { isConsistent } from "../../backups/core/moments.ts";
 import { isOlder, MINUTE_MS } from "../../backups/core/policy.ts";
 import { canCancel, readPhase } from "../../backups/core/queue.ts";
+import { UNREPLAYED_WAY_BACK } from "../../backups/core/replay.ts";
 import { findReleaseOfFiles } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
 import { type Situation, Transaction } from "../../backups/core/transaction.ts";
@@ -164,8 +165,7 @@ function describeWayBack(view: ServiceView, restore: ProjectRestore): string {
   const volumes = listReplaced(view, restore);
   // A restore in place has made backups instead of old copies, and the last of those is a restore point with all of them.
   const all = volumes.flatMap(({ backups }) => backups.filter(({ replacedMs = 0 }) => replacedMs >= createdMs));
-  if (!all.every(isConsistent))
-    return ". The previous restore had not replayed its log yet; to return to its data, repeat it";
+  if (!all.every(isConsistent)) return `. ${UNREPLAYED_WAY_BACK}`;
   const [saved] = all.sort((a, b) => b.atMs - a.atMs);
   if (saved !== undefined)
     return `. To return to the previous data, run fleetctl backup restore ${project} --in-place --id ${saved.id}`;
