@@ -390,3 +390,24 @@ describe("a recovery to a release from before a volume was added", () => {
     expect([await user.listRunning("db"), await user.listRunning("web")]).toEqual([["v1"], ["v1"]]);
   });
 });
+
+it("replays the whole log on an earlier base backup after the operator has removed a damaged one", async () => {
+  const { shop, sim, operator, pass } = await start();
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await pass(3);
+  const { id, backups } = sim.volume("shop_db");
+  const [earlier, damaged] = backups.slice(-2);
+  sim.disks.repositories.get(`off-site ${id}`)?.delete(damaged?.snapshot ?? "");
+  const { sim: copy, user } = await recover(shop);
+  const { problems } = await user.call("getBackupStatus", {});
+  expect(problems.map(({ message }) => message).join()).toContain("fleetctl backup rm");
+
+  await user.call("removeBackup", { volume: "shop_db", backup: damaged?.id ?? "" });
+  await user.call("restoreBackup", { volume: "shop" });
+  await copy.fleet.run(2 * MINUTE_MS);
+
+  const { choices = [] } = copy.view.get("restore", "shop") ?? {};
+  expect(choices.find(({ volume }) => volume === id)?.from?.backup).toBe(earlier?.id);
+  expect(choices.some(({ replay }) => replay !== undefined)).toBe(true);
+  expect(await user.listRunning("db")).toEqual(["v1"]);
+});

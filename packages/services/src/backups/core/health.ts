@@ -177,7 +177,7 @@ function findLoss(situation: Situation, volume: VolumeRecord): Problem[] | undef
   if (volume.failures.recovery !== undefined)
     return [
       raise(
-        `${volume.failures.recovery.message} (to choose another backup or machine, see: fleetctl backup restore --help)`,
+        `${volume.failures.recovery.message} (to choose another backup or machine, see: fleetctl backup restore --help). If the backup is damaged, take it off the list with fleetctl backup rm, and restore again. A log then continues an earlier backup`,
       ),
     ];
   const planned = planRecovery(situation, volume);

@@ -1,5 +1,5 @@
 import { listOpen } from "@keelson/service-records/core";
-import type { OperationRecord } from "@keelson/service-records/schemas";
+import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { findLocation } from "./machines.ts";
@@ -14,12 +14,14 @@ import { formatName } from "./usage.ts";
 export function removeBackup(situation: Situation, change: Transaction, name: string, id: string): OperationRecord[] {
   const { view } = situation;
   const settings = view.single("backup");
-  if (settings?.isSuspended)
+  const listed = new Set(findVolumes(situation, name).flatMap((one) => [one, ...listAncestors(view, one)]));
+  const volumes = [...listed].filter(({ backups }) => backups.some((one) => one.id === id));
+  // A damaged backup would keep a recovery from using an earlier one. It only leaves the records, and stays in the storage.
+  const isOnlyForgotten = volumes.length > 0 && volumes.every(({ isLost, failures }) => isLost && failures.recovery);
+  if (settings?.isSuspended && !isOnlyForgotten)
     throw new ServiceError(
       "this cluster has been recovered, and deletes no backup until you run fleetctl backup resume",
     );
-  const listed = new Set(findVolumes(situation, name).flatMap((one) => [one, ...listAncestors(view, one)]));
-  const volumes = [...listed].filter(({ backups }) => backups.some((one) => one.id === id));
   if (volumes.length === 0)
     throw new ServiceError(`${name} has no backup ${id} (see: fleetctl backup list ${quoteShellWord(name)})`);
   const user = listOpen(view).find((one) => isUsing(one, id));
@@ -29,7 +31,7 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
     );
   // The state off-site must stop naming the backup before it is deleted there.
   const after = findLocation(view) === undefined ? undefined : [queueSave(situation, change)];
-  return volumes.map((volume) => {
+  return volumes.flatMap((volume) => {
     if (volume.incoming?.savedAs === id)
       throw new ServiceError(
         `that backup has the only copy of the last data of ${formatName(volume)}. Restore the volume first`,
@@ -38,6 +40,11 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
       throw new ServiceError(
         `that is the only backup of ${formatName(volume)}. Make another one first, or delete an unused volume with fleetctl volume rm --backups`,
       );
+    const dropRecord = ({ backups }: VolumeRecord) => ({ backups: backups.filter((one) => one.id !== id) });
+    if (isOnlyForgotten) {
+      change.updateVolumes([volume.id], dropRecord);
+      return [];
+    }
     const url = settings?.locations.find(
       (one) => one.isReadOnly && volume.backups.some((backup) => backup.id === id && backup.location === one.id),
     )?.url;
@@ -48,10 +55,7 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
       throw new ServiceError(
         `that backup is only at ${earlier.url}, and the cluster deletes nothing at an earlier location`,
       );
-    change.updateVolumes([volume.id], ({ backups }) => ({
-      backups: backups.filter((one) => one.id !== id),
-      needsPrune: true,
-    }));
+    change.updateVolumes([volume.id], (record) => ({ ...dropRecord(record), needsPrune: true }));
     change.updateState({ isStale: true });
     return enqueue(situation, change, { kind: "tidy", volumes: [volume], request: { backup: id, after } });
   });
