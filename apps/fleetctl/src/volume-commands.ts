@@ -56,10 +56,11 @@ async function readMachineFlag({ client }: Context, flags: Flags): Promise<strin
 /** Returns an action that starts operations and follows them. */
 function operate(
   start: (...args: Parameters<Action>) => Promise<{ readonly operations: readonly OperationEntity[] }>,
+  withoutOperations = "There is nothing to do (see: fleetctl volume list)",
 ): Action {
   return async (context, args, flags) => {
     const { operations } = await start(context, args, flags);
-    if (operations.length === 0) context.io.err("There is nothing to do (see: fleetctl volume list)");
+    if (operations.length === 0) context.io.err(withoutOperations);
     return await followOperations(context, operations, { isBlocking: flags["block"] !== false });
   };
 }
@@ -181,7 +182,7 @@ function addBackups(add: Add, parent: Command): void {
     const backup = text(f["id"]);
     if (!backup) throw new CommandError("name the backup with --id (see: fleetctl backup list)");
     return await c.services.call("removeBackup", { volume, backup });
-  });
+  }, "The cluster no longer uses that backup. Its files stay in the storage");
   add("rm <volume>", BACKUP_HELP.rm, remove, parent)
     .option("--id <id>", "the backup to delete, from fleetctl backup list")
     .option(...NO_BLOCK);
