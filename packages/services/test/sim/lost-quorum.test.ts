@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { tempDir } from "@keelson/testkit";
-import { expect, it } from "vitest";
+import { assert, expect, it } from "vitest";
 import { orderBackups } from "../../src/backups/core/orders.ts";
 import { DAY_MS } from "../../src/backups/core/policy.ts";
 import { describeBackupStatus } from "../../src/backups/describe.ts";
@@ -20,7 +20,8 @@ it.each([
   await backUp();
   const { id, backups } = sim.volume();
   await backUp();
-  const unknown = sim.volume().backups.at(-1)?.snapshot ?? "";
+  const unknown = sim.volume().backups.at(-1);
+  assert(unknown !== undefined);
   await sim.decide((_, change) => change.updateVolumes([id], () => ({ backups })));
   const file = join(directory.path, "quorum-lost");
   if (hasLostQuorum) await writeFile(file, "");
@@ -28,7 +29,7 @@ it.each([
   await new SimOperator(sim).suspendIfOutdated(file);
   await sim.skip(30 * DAY_MS);
 
-  expect(sim.disks.repositories.get(`off-site ${id}`)?.has(unknown)).toBe(hasLostQuorum);
+  expect(sim.disks.repositories.get(`off-site ${id}`)?.has(unknown.snapshot)).toBe(hasLostQuorum);
   const { problems } = describeBackupStatus(sim.situation);
   expect(problems.some(({ message }) => message.includes("--from-backup"))).toBe(hasLostQuorum);
   expect(existsSync(file)).toBe(false);

@@ -1,6 +1,6 @@
 // Which of several backups, logs and copies a recovery chooses.
 
-import { describe, expect, it, onTestFinished } from "vitest";
+import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { findRecoverableMs } from "../../src/backups/core/recoverable.ts";
 import { planOwners } from "../../src/credentials/core/owners.ts";
@@ -397,17 +397,19 @@ it("replays the whole log on an earlier base backup after the operator has remov
   await pass(3);
   const { id, backups } = sim.volume("shop_db");
   const [earlier, damaged] = backups.slice(-2);
-  sim.disks.repositories.get(`off-site ${id}`)?.delete(damaged?.snapshot ?? "");
+  const offSite = sim.disks.repositories.get(`off-site ${id}`);
+  assert(earlier !== undefined && damaged !== undefined && offSite !== undefined);
+  offSite.delete(damaged.snapshot);
   const { sim: copy, user } = await recover(shop);
   const { problems } = await user.call("getBackupStatus", {});
   expect(problems.map(({ message }) => message).join()).toContain("fleetctl backup rm");
 
-  await user.call("removeBackup", { volume: "shop_db", backup: damaged?.id ?? "" });
+  await user.call("removeBackup", { volume: "shop_db", backup: damaged.id });
   await user.call("restoreBackup", { volume: "shop" });
   await copy.fleet.run(2 * MINUTE_MS);
 
   const { choices = [] } = copy.view.get("restore", "shop") ?? {};
-  expect(choices.find(({ volume }) => volume === id)?.from?.backup).toBe(earlier?.id);
+  expect(choices.find(({ volume }) => volume === id)?.from?.backup).toBe(earlier.id);
   expect(choices.some(({ replay }) => replay !== undefined)).toBe(true);
   expect(await user.listRunning("db")).toEqual(["v1"]);
 });

@@ -45,8 +45,9 @@ export function describeChoices({ view, nowMs }: Situation, choices: readonly Ch
 }
 
 function warnOfLoss(view: ServiceView, choices: readonly Choice[], choice: Choice): string[] {
-  const volume = view.get("volume", choice.from?.repository ?? "");
-  if (volume === undefined || choice.replay !== undefined) return [];
+  if (choice.from === undefined || choice.replay !== undefined) return [];
+  const volume = view.get("volume", choice.from.repository);
+  if (volume === undefined) return [];
   const momentMs = findMomentMs(view, choices, choice);
   const isEarlier = ({ loss }: Backup) => loss !== undefined && loss.atMs <= momentMs;
   const intact = volume.backups.findLast((one) => isEarlier(one) && isLossPresent(volume, one));
