@@ -75,9 +75,11 @@ export async function scale(context: Context, args: readonly string[], following
       throw new CommandError(`${arg} is not SERVICE=REPLICAS with 0 to 255 replicas, such as web=3`);
     wanted.set((await resolver.resolve(name)).name, Number(count));
   }
-  const changes = [];
-  for (const [name, count] of wanted) changes.push(...(await context.services.scale(name, count)).changes);
-  return await follow(context, { changes, warnings: [] }, following);
+  const answers = [];
+  for (const [name, count] of wanted) answers.push(await context.services.scale(name, count));
+  const changes = answers.flatMap((answer) => answer.changes);
+  const warnings = new Set(answers.flatMap((answer) => answer.warnings));
+  return await follow(context, { changes, warnings: [...warnings] }, following);
 }
 
 /** Returns the service that `fleetctl destroy` removes for a name. A whole project has to be named by its file. @throws CommandError */
