@@ -117,12 +117,19 @@ export function explainMisfit(
 /**
  * Returns the running spec of a service whose new code still lacks its migration. A one-off command gets that
  * instead.
+ *
+ * @throws ServiceError if no version of the service has run yet
  */
 export function findFittingFallback(view: ServiceView, service: ServiceRecord): Spec | undefined {
-  const { revision } = service.wanted;
+  const { name, wanted } = service;
   const running = findRunningSpec(service);
-  if (running?.revision === revision || explainMisfit(view, service, revision) === undefined) return undefined;
-  return running;
+  if (running?.revision === wanted.revision) return undefined;
+  const reason = explainMisfit(view, service, wanted.revision);
+  if (reason === undefined) return undefined;
+  if (running !== undefined) return running;
+  throw new ServiceError(
+    `${name} may not understand the data, because ${reason}. Deploy the project until its migration succeeds, or run the command in the migration's service`,
+  );
 }
 
 const readCode = (release: ReleaseRecord, service: ServiceRecord): string | undefined =>
