@@ -10,7 +10,7 @@ import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
 import { checkMachine } from "../data/core/machine.ts";
-import { findRivals } from "../data/core/writers.ts";
+import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
@@ -27,6 +27,7 @@ export function keepDataSafe(next: NextState): void {
       checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
     if ((isRollback || next.author === "deploy") && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
   }
+  for (const proposal of proposals) checkDatabaseReplicas(proposal);
   const guarded = guardData(view, proposals, consent);
   // A user who gives up the newer volume has already confirmed the return to the older one.
   const isConfirmed = consent.isForced === true || (consent.forgetData ?? []).length > 0;

@@ -1,10 +1,10 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { readContainerFacts } from "@keelson/service-records/core";
 import { nameInProject, replicaUnit } from "@keelson/service-records/schemas";
-import { startCommands, type UnitOption } from "@keelson/unit";
+import { globMatches, startCommands, type UnitOption } from "@keelson/unit";
 import { wantsReplicas } from "../../core/progress.ts";
-import { type Proposal, requirementsOf } from "../../core/proposal.ts";
-import { listVolumes, overlap } from "./volumes.ts";
+import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
+import { isWithin, listVolumes, nameVolume, overlap } from "./volumes.ts";
 
 /** A service or unit that writes to a volume which another service is about to get. */
 export interface Rival {
@@ -34,6 +34,29 @@ export function listLocalWrites(proposal: Proposal): string[] {
   const { volumes: local = [] } = requirementsOf(proposal);
   const paths = listWritten(proposal.options, replicaUnit(proposal.name, 1)).map(({ path }) => path);
   return local.filter((path) => paths.includes(path));
+}
+
+/**
+ * Refuses a second replica of PostgreSQL on one volume. Its lock file does not work between containers, so both servers
+ * would start, and would corrupt the database.
+ *
+ * @throws ServiceError
+ */
+export function checkDatabaseReplicas(proposal: Proposal): void {
+  const { name, options, runtime, settings, dataDirectory } = proposal;
+  if (dataDirectory === undefined || settings.replicas < 2 || runtime.isJob || runtime.isGlobal) return;
+  // Replicas that keep away from each other each have their own machine's volume.
+  if (requirementsOf(proposal).conflicts.some((glob) => globMatches(glob, replicaUnit(name, 2)))) return;
+  const unit = replicaUnit(name, 1);
+  const ofSecond = listWritten(options, replicaUnit(name, 2)).map(({ path }) => path);
+  const mounts = listWritten(options, unit).filter(({ target }) => target && isWithin(dataDirectory, target));
+  const shared = mounts.find(({ path }) => ofSecond.includes(path));
+  if (shared !== undefined)
+    throw refusal(
+      proposal,
+      "",
+      `${settings.replicas} replicas would corrupt the database in the volume ${nameVolume({ unit, path: shared.path })}, because each would run PostgreSQL on it. Keep one replica, or give each its own volume`,
+    );
 }
 
 /** Returns the writers of the volumes to which a proposal begins to write. Jobs, such as backups, do not count. */

@@ -119,5 +119,5 @@ export function toDefinition(service: Service): Definition {
   const options = definition.options.map((option) =>
     option.name === "ExecStartPre" ? { ...option, value: option.value + published } : option,
   );
-  return { ...definition, options };
+  return { ...definition, options, dataDirectory: keys.postgres === undefined ? undefined : "/data" };
 }

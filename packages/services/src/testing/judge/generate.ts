@@ -174,7 +174,9 @@ class Writer {
   #scale(): void {
     const rng = this.#rng;
     const service = rng.chance(0.9) ? this.#pickServer() : rng.pick(this.#project.file);
-    const scaleUp = () => this.#type(`scale ${service.name} ${rng.between(1, this.#project.limitReplicas(service))}`);
+    // A second replica of PostgreSQL must be refused.
+    const limit = service.keys.postgres === undefined ? this.#project.limitReplicas(service) : 2;
+    const scaleUp = () => this.#type(`scale ${service.name} ${rng.between(1, limit)}`);
     if (isJob(service) || rng.chance(0.65)) return scaleUp();
     this.#type(`scale ${service.name} 0`);
     this.#maybeInterrupt();

@@ -36,6 +36,7 @@ export class Project {
     if (traits.has("volumes")) {
       const db = this.#add("db");
       db.keys.volume = [ROWS];
+      db.keys.postgres = [];
       if (rng.chance(0.2)) db.keys.log = [];
     }
     if (hasMigrations) {
@@ -128,8 +129,13 @@ export class Project {
     const isMissing = !this.#drafts.some((draft) => draft.name === name);
     const isOtherNeeded = this.#drafts.some(({ keys }) => other && keys.after?.includes(other.name));
     if (isMissing && other !== undefined && !isOtherNeeded && this.#rng.chance(0.4)) this.#rename(other, name);
-    else if (isMissing) this.#add(name);
+    else if (isMissing) this.#addMember(name);
     else if (!isNeeded) this.#drafts = this.#drafts.filter((draft) => draft.name !== name);
+  }
+
+  #addMember(name: string): void {
+    const draft = this.#add(name);
+    if (this.#traits.has("migrations")) draft.keys.after = ["migrate"];
   }
 
   #rename(draft: Draft, name: string): void {

@@ -60,6 +60,8 @@ const KEYS = [
   // With `declares`, the image declares /data as a volume. `mount` is the mount point of `volume`, by default /data.
   "volume",
   "declares",
+  // The image runs PostgreSQL, with its database in /data.
+  "postgres",
   "mount",
   "log",
 ] as const;

@@ -79,6 +79,7 @@ export class OutcomeCheck implements Check {
     const { command, before } = typed;
     const { file } = command;
     if (hasFlag(command, "atomic") && hasFlag(command, "no-revert")) return false;
+    if (file.some((one) => one.keys.postgres !== undefined && (readNumber(one, "replicas") ?? 1) > 1)) return false;
     const names = file.map(({ name }) => name);
     const doomed = listDoomed(typed);
     const others = [...before.services].filter(([name]) => !names.includes(name) && !doomed.includes(name));
