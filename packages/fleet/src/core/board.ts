@@ -82,7 +82,9 @@ export class Board {
   /** Returns why the unit's volumes, or those of a unit that it is tied to, exclude the machine. */
   homeRefusal(job: Job, { machine }: Slot): string | undefined {
     const home = this.homes.of(job);
-    return home === undefined || home.machineId === machine.id ? undefined : describeHome(home);
+    if (home === undefined) return undefined;
+    if (home.machineId !== machine.id) return describeHome(home);
+    return home.missing && describeHome(home.missing);
   }
 
   /** Returns the {@link refusal} that holds wherever the volumes are. */

@@ -44,6 +44,30 @@ it.each<[string, ClusterView, string[]]>([
     ["new.service: - -> b"],
   ],
   [
+    "it waits if its volumes are on different machines",
+    {
+      jobs: [
+        job("db.service", state(), { target: "a" }),
+        job("web.service", state("uploads"), { target: "b" }),
+        job("dump.service", state("data uploads")),
+      ],
+      machines: [A, B],
+    },
+    ["dump.service waits"],
+  ],
+  [
+    "it finds the machine that has all its volumes",
+    {
+      jobs: [
+        job("a.service", state(), { target: "a" }),
+        job("b.service", state("data uploads"), { target: "b" }),
+        job("dump.service", state("data uploads")),
+      ],
+      machines: [A, B],
+    },
+    ["dump.service: - -> b"],
+  ],
+  [
     "its peer comes to its volume",
     {
       jobs: [job("pod.service", [], { target: "a" }), job("db.service", ["MachineOf=pod.service", ...state()])],

@@ -8,6 +8,8 @@ import { finish } from "./steps.ts";
 export interface Home {
   readonly machineId: MachineId;
   readonly volume: string;
+  /** Another volume of the unit, which that machine lacks. The unit then cannot run anywhere. */
+  readonly missing?: Home;
 }
 
 /** Returns why a unit cannot run elsewhere. */
@@ -18,7 +20,7 @@ export const describeHome = ({ machineId, volume }: Home): string => `volume ${v
  *
  * 1. where it is scheduled, unless it is a replica with a pin: an engine of an earlier release may have moved it;
  * 2. else where its pin is, which is where it was scheduled last;
- * 3. else, unless it has `MachineID=`, where another unit has one of its volumes. Units in `Conflicts=` have copies of their own.
+ * 3. else, unless it has `MachineID=`, where other units have its volumes. Units in `Conflicts=` have copies of their own.
  *
  * Units that are tied to it by `MachineOf=` run there, too.
  */
@@ -90,11 +92,21 @@ export class Homes {
     if (job.target !== undefined && !hasPinFirst) return { machineId: job.target, volume: first };
     if (pin !== undefined && own !== undefined) return { machineId: pin.machineId, volume: own };
     if (job.requirements.machineId !== undefined) return undefined;
+    return this.#follow(job, volumes);
+  }
+
+  /** Returns the machine on which other units have the volumes of a unit. */
+  #follow(job: Job, volumes: readonly string[]): Home | undefined {
+    const copies: Home[] = [];
     for (const volume of volumes) {
       for (const [other, machineId] of this.#users.get(volume) ?? [])
-        if (other !== job.name && !this.#conflicts(job, other)) return { machineId, volume };
+        if (other !== job.name && !this.#conflicts(job, other)) copies.push({ machineId, volume });
     }
-    return undefined;
+    const findMissing = ({ machineId }: Home) =>
+      copies.find(({ volume }) => !copies.some((copy) => copy.volume === volume && copy.machineId === machineId));
+    const [first] = copies;
+    if (first === undefined) return undefined;
+    return copies.find((copy) => findMissing(copy) === undefined) ?? { ...first, missing: findMissing(first) };
   }
 
   #conflicts(job: Job, other: UnitName): boolean {
