@@ -185,7 +185,7 @@ export class SimDisks {
 
   async #changeVolume(
     { task, machineId, operation }: Assignment,
-    { id, path }: VolumeRef,
+    { id, path, isOptional }: VolumeRef,
     pause: () => Promise<void>,
   ): Promise<void> {
     const { directories } = this;
@@ -200,6 +200,7 @@ export class SimDisks {
       directories.set(incoming, content);
     };
     if (task.type === "send" || task.type === "finish-send") {
+      if (isOptional === true && !directories.has(own)) return await pause();
       this.#copyRequest(own, incoming);
       return await fill(this.#read(own));
     }
@@ -218,7 +219,7 @@ export class SimDisks {
     }
     if (task.type === "install" && !this.#installed.has(old)) {
       const next = task.copy === undefined ? incoming : `${own} old ${task.copy}`;
-      this.#read(next);
+      if (isOptional !== true) this.#read(next);
       this.#rename(own, old);
       await pause();
       this.#rename(next, own);
