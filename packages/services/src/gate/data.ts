@@ -10,6 +10,8 @@ import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
 import { checkMachine } from "../data/core/machine.ts";
+import { applyPins } from "../data/core/pins.ts";
+import { pinSharers } from "../data/core/placement.ts";
 import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
 import type { NextState } from "./next-state.ts";
 
@@ -38,7 +40,10 @@ export function keepDataSafe(next: NextState): void {
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
   const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
-  const updates = [...pins, ...noteFormerUsers(view, changes)];
+  // A service that takes over a plain unit gets that unit's pin.
+  const placed = proposals.filter(({ name }) => next.get(name).takeover.length === 0);
+  const site = { view, pins: applyPins(view, pins), proposals: placed, forgetData: consent.forgetData ?? [] };
+  const updates = [...pins, ...pinSharers(site), ...noteFormerUsers(view, changes)];
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
 }
 

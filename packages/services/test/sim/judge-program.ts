@@ -25,7 +25,7 @@ const print = (text: string) => process.stdout.write(`${text}\n`);
 
 function readProfile() {
   const { profile } = values;
-  assert(isProfile(profile), `${profile} is commands, data, paths, restores, disasters or year`);
+  assert(isProfile(profile), `${profile} is commands, data, paths, sharing, restores, disasters or year`);
   return profile;
 }
 

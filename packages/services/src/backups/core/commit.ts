@@ -145,6 +145,8 @@ function moveUnits({ view }: Situation, change: Transaction, operation: Operatio
   const volumes = readVolumes(view, operation.volumes);
   const group = requireWholeGroup(view, volumes);
   chooseTarget(view, group, targetId);
+  // A command may be pinning another service to these volumes. The gate makes it take turns through this key.
+  change.putSingle("serial", {});
   const empty = volumes.filter((volume) => !isFilled(operation, volume));
   const isNeeded = (volume: VolumeRecord) =>
     isCreated(view, volume) &&

@@ -8,7 +8,7 @@ import { addDependencies } from "../../core/dependencies.ts";
 import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
 import { listSharedPaths } from "../../data/core/shared-storage.ts";
-import { isWithin, listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
+import { isManaged, isWithin, listStatePaths, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { isHolding, listHeld } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
@@ -17,7 +17,7 @@ import { findSchedule, groupForBackup, isBackedUpByDefault, readSettings } from 
 import { createOperation } from "./queue.ts";
 import { isAwaitingReplay } from "./replay.ts";
 import { type Situation, Transaction } from "./transaction.ts";
-import { formatName, hasData, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
+import { formatName, hasData, isCopyable, listUsers, readVolumes } from "./usage.ts";
 
 /** Bounds `protectedBackups`. The earliest attempts are kept, because later ones may have backed up damaged data. */
 const PROTECTED_ATTEMPTS_MAX = 10;

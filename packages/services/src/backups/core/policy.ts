@@ -6,7 +6,7 @@ import type { Runtime, Settings, VolumeRecord } from "@keelson/service-records/s
 import { crc32, type UnitName } from "@keelson/types";
 import type { VolumeUser } from "@keelson/volumes/core";
 import { startsAlone } from "../../core/dependencies.ts";
-import { isWithin } from "../../data/core/volumes.ts";
+import { isManaged, isWithin } from "../../data/core/volumes.ts";
 import { nextTick } from "../../jobs/core/schedule.ts";
 import { isLogVolume } from "./log-volumes.ts";
 import type { Situation } from "./transaction.ts";
@@ -15,7 +15,6 @@ import {
   findService,
   type Group,
   hasData,
-  isManaged,
   listMounts,
   listTouching,
   listUsers,

@@ -6,7 +6,7 @@ import type { VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { findEntry } from "../../core/revisions.ts";
 import { readLayout } from "../../data/core/losses.ts";
-import { isWithin, listStatePaths } from "../../data/core/volumes.ts";
+import { isManaged, isWithin, listStatePaths } from "../../data/core/volumes.ts";
 import { isHolding } from "./holds.ts";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
@@ -21,7 +21,6 @@ import {
   formatName,
   isCopyable,
   isCreated,
-  isManaged,
   listPins,
   listUsers,
   mountsReadOnly,

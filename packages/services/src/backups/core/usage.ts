@@ -6,14 +6,9 @@ import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
 import { containerMounts, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
 import type { VolumeUser } from "@keelson/volumes/core";
-import { isData, isWithin, listVolumes, NAMED, nameVolume, overlap } from "../../data/core/volumes.ts";
-
-const PROJECTS = "/var/lib/rkt/projects/";
+import { isData, isWithin, listVolumes, NAMED, nameVolume, overlap, PROJECTS } from "../../data/core/volumes.ts";
 
 export type Place = Pick<VolumeRecord, "machineId" | "path" | "formerUsers" | "isRemoved">;
-
-/** Reports whether Keelson has chosen a path, as opposed to a path of the host that the user has named. */
-export const isManaged = (path: string): boolean => path.startsWith(NAMED) || path.startsWith(PROJECTS);
 
 /** Reports whether an entry of a pin can be copied. Docker's volumes cannot, nor can a directory that contains all other volumes. */
 export function isCopyable(path: string): boolean {

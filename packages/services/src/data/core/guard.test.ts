@@ -61,9 +61,15 @@ it("hands a volume over with --prune, and protects it before the heir has run", 
 
 it.each([
   ["a backup job", [database({ name: "backup", isJob: true })]],
-  ["a copy on another machine", [database({ name: "pg", text: "[X-Fleet]\nMachineID=m2" })]],
   ["a copy with its own volume", [database({ name: "pg", mounts: { "/data": "own" } })]],
   ["two writers in one command", [database({ version: 2 }), database({ name: "pg" })]],
 ])("allows %s", (_, proposals) => {
   expect(new TestCluster().run(database()).deploy(proposals).displaced).toEqual([]);
+});
+
+it("allows an empty copy on another machine only if the user names the volume", () => {
+  const cluster = new TestCluster().run(database());
+  const copy = database({ name: "pg", text: "[X-Fleet]\nMachineID=m2" });
+  expect(() => cluster.deploy(copy)).toThrow("add --forget-data db");
+  expect(cluster.deploy(copy, { forgetData: ["db"] }).displaced).toEqual([]);
 });

@@ -200,8 +200,11 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
   const before = current?.get(orphan);
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
     const layout = findLayout(view, volume, before);
+    const isBeside = (name: string) =>
+      (view.fleet.pin(replicaUnit(name, 1))?.machineId ?? volume.machineId) === volume.machineId;
     const hasWritten = ({ name }: Heir) => writes({ name, options: current?.get(name)?.options ?? [] }, volume.path);
-    const writers = together.filter((heir) => writes(heir, volume.path));
+    // A service that has already written to that path on another machine has a volume of its own.
+    const writers = together.filter((heir) => writes(heir, volume.path) && (isBeside(heir.name) || !hasWritten(heir)));
     if (writers.length === 0) return { ...volume, reason: "would be left behind" };
     const heirs = writers.filter((writer) => !hasWritten(writer));
     // No pin leads an ordinary service to the machines on which a global one has its data.

@@ -21,11 +21,16 @@ it.each([
   ["the file names a machine", [define("db", "m2", "[X-Fleet]\nMachineID=m1")]],
   ["the service must not be pinned", [define("db", "m2", "[X-Fleet]\nPin=false")]],
   ["another user of the volume has a different home", [define("db", "m2"), define("cron", "m1")]],
-  ["another user of the volume has data", [define("db", "m2"), define("cron", undefined, "StateDirectory=old")]],
 ])("leaves the choice to the scheduler if %s", (_, proposals) => {
-  const cluster = new TestCluster().pin("earlier@1.service", ["/var/lib/old"]);
+  const cluster = new TestCluster();
   cluster.deploy(proposals);
   expect(cluster.view.fleet.pin("db@1.service")).toBeUndefined();
+});
+
+it("prefers the machine on which another user of the volume has data", () => {
+  const cluster = new TestCluster().pin("earlier@1.service", ["/var/lib/old"]);
+  cluster.deploy([define("db", "m2"), define("cron", undefined, "StateDirectory=old")]);
+  expect(cluster.view.fleet.pin("db@1.service")?.machineId).toBe("m1");
 });
 
 it("never takes a service away from its data", () => {

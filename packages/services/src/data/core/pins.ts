@@ -7,29 +7,39 @@ import type { UnitName } from "@keelson/types";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { instancesOf } from "../../core/units.ts";
 
+export type Pin = Parameters<typeof formatPin>[0];
+
 /** A write of a pin, and the condition that nobody else has changed the pin. */
 export interface PinChange {
   readonly unit: UnitName;
+  readonly pin: Pin;
   readonly condition: Condition;
   readonly write: Write;
 }
 
 /** Returns the change that replaces a unit's pin. A pin without volumes is deleted. */
-export function changePin(
-  { fleet, keys }: ServiceView,
-  unit: UnitName,
-  pin: Parameters<typeof formatPin>[0],
-): PinChange {
+export function changePin({ fleet, keys }: ServiceView, unit: UnitName, pin: Pin): PinChange {
   const key = keys.pin(unit);
   const [volumes, created] = [[...new Set(pin.volumes)].sort(), [...new Set(pin.created)].sort()];
   return {
     unit,
+    pin,
     condition: { key, modRevision: fleet.pinRevisions().get(unit) ?? 0 },
     write:
       volumes.length === 0
         ? { type: "delete", key }
         : { type: "put", key, value: formatPin({ ...pin, volumes, created }) },
   };
+}
+
+/** Returns all pins as they are after some changes. */
+export function applyPins(view: ServiceView, changes: readonly PinChange[]): Map<UnitName, Pin> {
+  const pins = new Map(view.fleet.pins());
+  for (const { unit, pin } of changes) {
+    if (pin.volumes.length === 0) pins.delete(unit);
+    else pins.set(unit, pin);
+  }
+  return pins;
 }
 
 /**

@@ -12,8 +12,9 @@ import {
 } from "@keelson/unit";
 
 export const NAMED = "/var/lib/rkt/volumes/";
+export const PROJECTS = "/var/lib/rkt/projects/";
 /** Empty directories that only keep the services of a Compose project on one machine. */
-const MARKERS = "/var/lib/rkt/projects/.pins/";
+const MARKERS = `${PROJECTS}.pins/`;
 
 /** A directory of the machine that a unit uses for data. */
 export interface Volume {
@@ -29,6 +30,9 @@ export interface StoredVolume {
   readonly path: string;
   readonly machineId: MachineId;
 }
+
+/** Reports whether Keelson has chosen a path, as opposed to a path of the host that the user has named. */
+export const isManaged = (path: string): boolean => path.startsWith(NAMED) || path.startsWith(PROJECTS);
 
 /** Reports whether a directory that pins a unit can hold data. */
 export const isData = (path: string): boolean => !path.startsWith(MARKERS);

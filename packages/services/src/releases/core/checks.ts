@@ -5,17 +5,14 @@ import { explainOutdated, replicaOptions } from "@keelson/service-records/core";
 import {
   isNameOfProject,
   listNeededFeatures,
-  replicaUnit,
   ServiceError,
   type ServiceRecord,
 } from "@keelson/service-records/schemas";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
-import { formatName } from "../../backups/core/usage.ts";
 import { listNeeded } from "../../core/graph.ts";
 import { hostNames, routesOf } from "../../core/names.ts";
 import { type Change, type Proposal, type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
-import { isData } from "../../data/core/volumes.ts";
 import { type NextState } from "../../gate/next-state.ts";
 import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-settings.ts";
 
@@ -104,10 +101,7 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
     if (runtime.network === "host" && runtime.ports.some((one) => one.port === port))
       refuse(`Listen=${port}`, "is the port on which the replicas themselves listen: choose another one");
   }
-  if (kind !== "revision") return;
-  checkOwnMachine(view, proposal);
-  checkVolumes(view, proposal);
-  if (proposal.places === undefined) return;
+  if (kind !== "revision" || proposal.places === undefined) return;
   // The proxy would reach such a port on the loopback interface of the machine.
   if (runtime.network === "none" && runtime.ports.length > 0) refuse("Port=", "needs a container with a network");
   const machines = view.machinesFor(record.wanted);
@@ -119,49 +113,6 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   );
   if (!lacks.includes(undefined))
     refuse("Reserve=", `(by default the memory limit) fits no machine, even an empty one: ${lacks[0]}`);
-}
-
-/** A service with volumes stays on its machine. It would find an empty copy there of a volume that is on another one. */
-function checkOwnMachine(view: ServiceView, proposal: Proposal): void {
-  const { volumes = [], machineId } = requirementsOf(proposal);
-  const own = view.fleet.pin(replicaUnit(proposal.name, 1));
-  if (own === undefined || machineId !== undefined || proposal.runtime.isGlobal) return;
-  const pins = Array.from(view.fleet.pins(), ([, pin]) => pin);
-  for (const path of volumes.filter((one) => isData(one) && !own.volumes.includes(one))) {
-    const homes = pins.filter(({ created }) => created.includes(path)).map((pin) => pin.machineId);
-    if (homes[0] === undefined || homes.includes(own.machineId)) continue;
-    const name = formatName({ path });
-    const home = view.nameOf(homes[0]);
-    throw refusal(
-      proposal,
-      "",
-      `${name} is on ${home}, but the service would stay on ${view.nameOf(own.machineId)} and start without that data. First run fleetctl move ${proposal.name}@1 ${home}`,
-    );
-  }
-}
-
-/** A service whose volumes are on different machines would start with an empty copy of one of them. */
-function checkVolumes(view: ServiceView, proposal: Proposal): void {
-  const { volumes = [], machineId } = requirementsOf(proposal);
-  const own = view.fleet.pin(replicaUnit(proposal.name, 1))?.volumes ?? [];
-  if (
-    volumes.length < 2 ||
-    machineId !== undefined ||
-    proposal.runtime.isGlobal ||
-    volumes.every((path) => own.includes(path))
-  )
-    return;
-  const pins = [...view.fleet.pinRevisions().keys()].flatMap((unit) => view.fleet.pin(unit) ?? []);
-  const homes = volumes
-    .map((path) => ({ path, ids: new Set(pins.flatMap((pin) => (pin.volumes.includes(path) ? pin.machineId : []))) }))
-    .filter(({ ids }) => ids.size > 0);
-  if (homes[0]?.ids.values().some((id) => homes.every(({ ids }) => ids.has(id))) !== false) return;
-  const places = homes.map(({ path, ids }) => `${path} is on ${[...ids].map((id) => view.nameOf(id)).join(" and ")}`);
-  throw refusal(
-    proposal,
-    "",
-    `no machine has all its volumes: ${places.join(", ")}. Bring them together (see: fleetctl move --help)`,
-  );
 }
 
 function checkJob(proposal: Proposal, { tick }: ServiceRecord): void {

@@ -3,11 +3,11 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Run, replicaUnit, type ServiceRecord, type VolumeRecord } from "@keelson/service-records/schemas";
 import { listDependents } from "../../backups/core/code.ts";
-import { formatName, isManaged } from "../../backups/core/usage.ts";
+import { formatName } from "../../backups/core/usage.ts";
 import { findHash } from "../../core/catalog.ts";
 import { listPrerequisites } from "../../core/dependencies.ts";
 import { findEntry, isMigration } from "../../core/revisions.ts";
-import { listVolumes } from "../../data/core/volumes.ts";
+import { isManaged, listVolumes } from "../../data/core/volumes.ts";
 import type { Requested } from "../../gate/next-state.ts";
 
 /** Returns why a migration has to run again although it is unchanged. `together` are all services of the deploy. */

@@ -28,7 +28,7 @@ export const locateVolume = (fullName: string): string => `/var/lib/rkt/volumes/
 
 export const isJob = ({ keys }: Service): boolean => keys.job !== undefined;
 export const isBroken = ({ keys }: Service): boolean => keys.fails !== undefined || keys.unready !== undefined;
-export const hasData = ({ keys }: Service): boolean => keys.volume !== undefined || keys.declares !== undefined;
+export const hasData = ({ keys }: Service): boolean => (keys.volume ?? keys.declares ?? keys.shares) !== undefined;
 
 /** Returns the value of a key that has one number. */
 export function readNumber({ keys }: Service, key: "replicas" | "limit"): number | undefined {
@@ -77,6 +77,7 @@ function listMounts({ keys }: Service): Record<string, string> {
     mounts[keys.mount?.[0] ?? "/data"] = nameVolume(volume);
     if (keys.log !== undefined) mounts["/log"] = nameVolume(`${volume}_log`);
   }
+  for (const volume of keys.shares ?? []) mounts[`/shared/${volume}`] = nameVolume(volume);
   return mounts;
 }
 
@@ -112,6 +113,7 @@ export function toDefinition(service: Service): Definition {
     listeners: (keys.listen ?? []).map((port) => ({ port: Number(port), target: CONTAINER_PORT })),
     declared: keys.declares === undefined ? [] : ["/data"],
     mounts,
+    text: keys.machine === undefined ? undefined : `[X-Fleet]\nMachineID=${keys.machine.join()}`,
     backupLog: "/log" in mounts ? "/log" : undefined,
     ...describeAccess(service),
   });

@@ -3,7 +3,14 @@ import { Prng } from "@keelson/testkit";
 import { hasData, isBroken, isJob } from "./file.ts";
 import { Project } from "./project.ts";
 import { type Command, parseCommand, type Service } from "./script.ts";
-import { writeDisasters, writeNestedPaths, writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
+import {
+  writeDisasters,
+  writeNestedPaths,
+  writeRenames,
+  writeRestoreCrashes,
+  writeSharing,
+  writeYear,
+} from "./stories.ts";
 import { EXTRA_STEPS, type Step, THEMES, type Trait } from "./themes.ts";
 
 const PAUSES = ["300ms", "1s", "2s", "5s", "12s"];
@@ -236,6 +243,7 @@ function writeCommands(seed: number, rng: Prng): Command[] {
 /** Most seeds mix themes. A few tell the stories that are short enough. */
 function writeAny(seed: number, rng: Prng): Command[] {
   if (rng.fork("paths").chance(0.04)) return writeNestedPaths(seed, rng);
+  if (rng.fork("sharing").chance(0.04)) return writeSharing(seed, rng);
   if (rng.chance(0.04)) return writeRenames(seed, rng);
   if (rng.chance(0.02)) return writeDisasters(seed, rng, { steps: 5 });
   if (rng.chance(0.004)) return writeRestoreCrashes(seed, rng);
@@ -247,12 +255,13 @@ const WRITERS = {
   commands: writeAny,
   data: writeRenames,
   paths: writeNestedPaths,
+  sharing: writeSharing,
   restores: writeRestoreCrashes,
   disasters: (seed: number, rng: Prng) => writeDisasters(seed, rng, { steps: rng.between(3, 8) }),
   year: (seed: number, rng: Prng) => writeYear(seed, rng, 365),
 };
 
-/** Except for `paths`, the names are those of `npm run sim`. */
+/** Except for `paths` and `sharing`, the names are those of `npm run sim`. */
 export type Profile = keyof typeof WRITERS;
 
 export const isProfile = (name: string): name is Profile => Object.hasOwn(WRITERS, name);

@@ -64,6 +64,9 @@ const KEYS = [
   "postgres",
   "mount",
   "log",
+  // `shares` lists further volumes, which other services may mount too. `machine` is a `MachineID=`.
+  "shares",
+  "machine",
 ] as const;
 export type Key = (typeof KEYS)[number];
 

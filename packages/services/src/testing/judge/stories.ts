@@ -41,6 +41,45 @@ export function writeRenames(seed: number, rng: Prng): Command[] {
   return lines.map(parseCommand);
 }
 
+/** Services gain volumes that others have too, while the operator moves, stops and drains them. */
+export function writeSharing(seed: number, rng: Prng): Command[] {
+  const names = ["web", "api", "front", "worker"];
+  const shares = new Map<string, Set<string>>();
+  const pickMachine = () => `m${rng.between(1, 3)}`;
+  // Two services that both name their machine would each have their own volumes.
+  const constraint = rng.chance(0.3) ? ` machine=${pickMachine()}` : "";
+  let version = 0;
+  const edit = (name: string) => {
+    const volumes = shares.getOrInsertComputed(name, () => new Set());
+    for (let count = rng.between(1, 2); count > 0; count--) volumes.add(rng.pick(["a", "b", "c", "d", "e", "f"]));
+    const keys = `${rng.pick(["", "", "", "", "", "fails"])}${name === "worker" ? constraint : ""}`;
+    return `${name} v${version} shares=${[...volumes].join()} ${keys}`;
+  };
+  const deploy = () => {
+    version++;
+    const file = rng.shuffle(names).slice(0, rng.between(1, 3)).map(edit);
+    return [`deploy --only ${rng.pick(["", "", "--no-block"])} ${file.join("; ")}`];
+  };
+  const pickName = () => rng.pick([...shares.keys()]);
+  const move = () => [`move ${pickName()} ${pickMachine()} ${rng.pick(["", "", "--no-block"])}`];
+  const surround = (begin: string, end: string) => [begin, ...deploy(), ...rng.pick([deploy, move])(), end];
+  const pause = (name: string) =>
+    rng.chance(0.5) ? surround(`scale ${name} 0`, `scale ${name} 1`) : surround(`stop ${name}`, `start ${name}`);
+  const drain = (machine: string) => [`drain ${machine}`, ...deploy(), `undrain ${machine}`, "wait"];
+  const steps = [
+    deploy,
+    deploy,
+    move,
+    move,
+    () => pause(pickName()),
+    () => drain(pickMachine()),
+    () => [`destroy ${pickName()}`],
+  ];
+  const lines = [`cluster --machines=3 --backups --seed=${seed}`, ...deploy()];
+  for (let count = 0; count < 5; count++) lines.push(...rng.pick(steps)());
+  return lines.map(parseCommand);
+}
+
 /** Restores a project back and forth, while a machine fails in some phase of each restore. */
 export function writeRestoreCrashes(seed: number, rng: Prng): Command[] {
   const lines = [`cluster --machines=4 --backups --seed=${seed}`];

@@ -44,7 +44,7 @@ export class DataCheck implements Check {
     const path = unit.mounts.get("/data");
     const home = this.#homes.get(unit.service) ?? path;
     demand(path === home, "data-kept", `${unit.name} starts with ${path} as /data, but its data is in ${home}`);
-    if (path === undefined) return;
+    if (path === undefined) return this.#ledger.write(unit);
     this.#homes.set(unit.service, path);
     const rival = this.#cluster.listUnits().find((one) => one.kind === "server" && one.mounts.get("/data") === path);
     demand(rival === undefined, "one-writer", `${unit.name} starts while ${rival?.name} writes to ${path}`);

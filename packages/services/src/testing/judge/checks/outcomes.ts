@@ -80,6 +80,8 @@ export class OutcomeCheck implements Check {
     const { file } = command;
     if (hasFlag(command, "atomic") && hasFlag(command, "no-revert")) return false;
     if (file.some((one) => one.keys.postgres !== undefined && (readNumber(one, "replicas") ?? 1) > 1)) return false;
+    // Whether one machine has all the shared volumes depends on the scheduler's earlier choices.
+    if ([...file, ...this.#model.deployed].some(({ keys }) => keys.shares !== undefined)) return false;
     const names = file.map(({ name }) => name);
     const doomed = listDoomed(typed);
     const others = [...before.services].filter(([name]) => !names.includes(name) && !doomed.includes(name));

@@ -1,0 +1,102 @@
+// Services that share volumes must run on the machine that has them. The scheduler sees one replica at a time, and only
+// when it starts, so the command decides for each group and writes that into the pins.
+
+import { reconcile } from "@keelson/fleet";
+import { replicaUnit } from "@keelson/service-records/schemas";
+import { type MachineId, quoteShellWord } from "@keelson/types";
+import { readMachineMetadata, refusal } from "../../core/proposal.ts";
+import { changePin, type Pin, type PinChange } from "./pins.ts";
+import { type Anchor, groupSharers, listAnchors, listSharers, type Sharer, type Site } from "./sharing.ts";
+
+/** Pins the replicas that gain a volume. @throws ServiceError if no machine has all the volumes of a group */
+export function pinSharers(site: Site): PinChange[] {
+  const sharers = listSharers(site);
+  if (sharers.every(({ gained }) => gained.length === 0)) return [];
+  const changes: PinChange[] = [];
+  for (const group of groupSharers(site, sharers)) {
+    const machineId = group.some(({ gained }) => gained.length > 0) ? findMachine(site, group) : undefined;
+    if (machineId === undefined) continue;
+    // The further replicas of a service follow the first one's pin.
+    const firsts = group.filter(({ unit, proposal }) => unit === replicaUnit(proposal.name, 1));
+    for (const sharer of firsts.filter((one) => mayPin(site, one, machineId)))
+      changes.push(changePin(site.view, sharer.unit, extendPin(site, sharer, machineId)));
+  }
+  return changes;
+}
+
+/** Returns undefined if the scheduler will keep the group together by itself. @throws ServiceError */
+function findMachine(site: Site, group: readonly Sharer[]): MachineId | undefined {
+  const anchors = group.flatMap((sharer) => listAnchors(site, sharer));
+  const [first] = anchors;
+  if (first === undefined)
+    return hasCommonVolume(group) ? undefined : chooseMachine(site, group, listFitting(site, group));
+  const common = first.machines.filter((id) => anchors.every(({ machines }) => machines.includes(id)));
+  if (common.length === 0) throw refuseSplit(site, group, first, anchors);
+  const isOneService = group.every(({ proposal }) => proposal === first.sharer.proposal);
+  if (isOneService && !anchors.some(({ hasData }) => hasData)) return undefined;
+  return common.length === 1 ? common[0] : chooseMachine(site, group, common);
+}
+
+const hasCommonVolume = (group: readonly Sharer[]): boolean =>
+  group.some((first) => first.volumes.some((path) => group.every(({ volumes }) => volumes.includes(path))));
+
+/** Returns the machines with the labels that a group needs, those with the fewest units first. */
+function listFitting({ view }: Site, group: readonly Sharer[]): MachineId[] {
+  const lists = group.map(({ proposal }) => view.machinesFor({ machineMetadata: readMachineMetadata(proposal) }));
+  const countUnits = (id: MachineId) => [...view.fleet.unitsFor(id)].length;
+  const fitting = (lists[0] ?? []).filter((id) => lists.every((list) => list.includes(id)));
+  return fitting.sort((a, b) => countUnits(a) - countUnits(b));
+}
+
+/** Returns the first of some machines on which the scheduler could run a whole group. */
+function chooseMachine(site: Site, group: readonly Sharer[], machines: readonly MachineId[]): MachineId | undefined {
+  const cluster = site.view.fleet.cluster();
+  const others = cluster.jobs.filter(({ name }) => !group.some(({ unit }) => unit === name));
+  const order = Number.MAX_SAFE_INTEGER;
+  const own = group.map(
+    ({ unit, requirements }) => ({ name: unit, order, desired: "launched", requirements }) as const,
+  );
+  return machines.find((machineId) => {
+    const pins = new Map(site.pins);
+    for (const sharer of group) pins.set(sharer.unit, extendPin(site, sharer, machineId));
+    const { waiting } = reconcile({ ...cluster, jobs: [...others, ...own], pins });
+    return !group.some(({ unit }) => waiting.has(unit));
+  });
+}
+
+/** A replica whose `MachineID=` contradicts its pin keeps that until the user moves it. */
+function mayPin({ pins }: Site, { unit, gained, requirements }: Sharer, machineId: MachineId): boolean {
+  if (gained.length === 0) return false;
+  if (requirements.machineId === undefined) return true;
+  return machineId.startsWith(requirements.machineId) && (pins.get(unit)?.machineId ?? machineId) === machineId;
+}
+
+function extendPin({ pins }: Site, { unit, volumes }: Sharer, machineId: MachineId): Pin {
+  const stored = pins.get(unit);
+  const old = stored?.machineId === machineId ? stored : { volumes: [], created: [] };
+  return { machineId, volumes: [...old.volumes, ...volumes], created: old.created };
+}
+
+function refuseSplit(site: Site, group: readonly Sharer[], first: Anchor, anchors: readonly Anchor[]) {
+  const names = [...new Set(group.map(({ proposal }) => proposal.name))];
+  const subject = names.length === 1 ? "all its volumes" : `all the volumes that ${names.join(" and ")} need`;
+  const facts = [...new Set(anchors.map(({ fact }) => fact))].join(", ");
+  const other = anchors.find(({ machines }) => !first.machines.some((id) => machines.includes(id)));
+  return refusal(
+    first.sharer.proposal,
+    "",
+    `no machine has ${subject}: ${facts}. ${describeRemedy(site, first, other)}`,
+  );
+}
+
+function describeRemedy({ view }: Site, { sharer }: Anchor, other: Anchor | undefined): string {
+  const general = "Bring them together (see: fleetctl move --help)";
+  const [target] = other?.machines ?? [];
+  if (other === undefined || target === undefined) return general;
+  if (sharer.requirements.machineId === undefined)
+    return view.fleet.pin(sharer.unit) === undefined
+      ? general
+      : `First run fleetctl move ${sharer.proposal.name} ${view.nameOf(target)}`;
+  if (other.sharer !== sharer || other.volume === undefined) return general;
+  return `${general}. To give it an empty volume of its own, add --forget-data ${quoteShellWord(other.volume)}`;
+}
