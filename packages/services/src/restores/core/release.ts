@@ -18,6 +18,7 @@ import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments, markCopies } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
+import { explainBrokenRedirect } from "../../releases/core/redirects.ts";
 import { listRevealing, listUncovered, withoutPlaces } from "../../releases/core/revealed-pages.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
@@ -158,6 +159,9 @@ export function checkRelease(
   });
   if (ofRevealed.length > 0 && !isForced)
     throw new ServiceError(`${ofRevealed.join(". ")}. Add --force to accept that, or first deploy without those hosts`);
+  const ofRedirect = explainBrokenRedirect(view, restore.project, [...untouched, ...records]);
+  if (ofRedirect !== undefined && !isForced)
+    throw new ServiceError(`${ofRedirect}. Add --force, and deploy the earlier files afterwards`);
   const migrated = describeMigratedSince(view, restore);
   if (migrated.length > 0 && !isForced)
     throw new ServiceError(`${migrated.join(". ")}. Add --force to accept that, or restore single volumes`);
@@ -168,6 +172,7 @@ export function checkRelease(
     ...records.flatMap(describeAmendments),
     ...lostHosts,
     ...lostPorts,
+    ...(ofRedirect === undefined ? [] : [ofRedirect]),
     ...ofReturning,
     ...migrated,
     ...endedLogs,

@@ -31,6 +31,7 @@ import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
+import { explainBrokenRedirect } from "../redirects.ts";
 import { listRevealing, listUncovered } from "../revealed-pages.ts";
 import { RollbackTargets, type Target } from "../rollback-target.ts";
 import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
@@ -95,6 +96,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   for (const earlier of target.services) checkHandedBack(next, earlier, orphans);
   for (const earlier of isForced ? [] : target.services) checkWayIn(next, earlier);
   if (!isForced) checkUncovered(next, target, proposals, later);
+  if (!isForced && !hasMore) checkRedirects(next, target);
 
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
@@ -175,6 +177,15 @@ function checkWayIn(next: NextState, earlier: Proposal): void {
   const loss = explainLostWayIn(next.view, earlier, next.list());
   if (loss !== undefined)
     throw new ServiceError(`${loss}. Deploy the earlier files instead, or add --force to go on without it`);
+}
+
+/** @throws ServiceError */
+function checkRedirects(next: NextState, { project }: Target): void {
+  const orphans = next.listOrphans();
+  const result = next.list().filter((record) => !orphans.includes(record));
+  const problem = explainBrokenRedirect(next.view, project, result);
+  if (problem !== undefined)
+    throw new ServiceError(`${problem}. Deploy the earlier files instead, or add --force to accept that`);
 }
 
 /** A port can be open although the earlier files lack it, for example if its move to another service has failed. */
