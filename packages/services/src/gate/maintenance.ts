@@ -1,6 +1,7 @@
 // The part of the rule on access that concerns maintenance pages. Only `fleetctl maintenance off` ends one.
 
 import { listEnclosing } from "@keelson/proxy/core";
+import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
@@ -27,24 +28,29 @@ export function keepMaintenancePages(next: NextState, differences: readonly Diff
   if (next.author !== "controller" && next.consent.isForced !== true) checkClosedPaths(next);
 }
 
-/** Refuses to hand a closed host or path to a service that stays open. @throws ServiceError */
+/** @throws ServiceError */
 function checkClosedPaths(next: NextState): void {
-  const closed = next.view.listedServices().filter(({ maintenance }) => maintenance !== undefined);
-  if (closed.length === 0) return;
   const orphans = next.listOrphans();
-  const rules = listWantedRules(next.list().filter((record) => !orphans.includes(record)));
-  const present = listWantedRules(next.view.listedServices());
+  const result = next.list().filter((record) => !orphans.includes(record));
+  const problem = explainEndedPage(next.view, result);
+  if (problem !== undefined) throw new ServiceError(problem);
+}
+
+/** Says which closed host or path would go to a service that stays open. `result` are all services after a command. */
+export function explainEndedPage(view: ServiceView, result: readonly ServiceRecord[]): string | undefined {
+  const closed = view.listedServices().filter(({ maintenance }) => maintenance !== undefined);
+  if (closed.length === 0) return undefined;
+  const rules = listWantedRules(result);
+  const present = listWantedRules(view.listedServices());
   for (const place of [...listWantedRules(closed), ...rules]) {
-    const service = listEnclosing(present, place)[0]?.service;
-    if (service === undefined || !closed.some(({ name }) => name === service)) continue;
-    const { service: heir, redirect } = listEnclosing(rules, place)[0] ?? {};
-    if (heir === undefined || heir === service || redirect !== undefined) continue;
-    if (next.get(heir).maintenance !== undefined) continue;
-    if (next.get(heir).wanted.runtime.project !== next.get(service).wanted.runtime.project) continue;
-    throw new ServiceError(
-      `${formatPlace(place)} would lead to ${heir}, which shows no maintenance page. First run fleetctl maintenance on ${heir}, or fleetctl maintenance off ${service}`,
-    );
+    const owner = closed.find(({ name }) => name === listEnclosing(present, place)[0]?.service);
+    const rule = listEnclosing(rules, place)[0];
+    const heir = result.find(({ name }) => name === rule?.service);
+    if (owner === undefined || heir === undefined || heir.name === owner.name || rule?.redirect !== undefined) continue;
+    if (heir.maintenance !== undefined || heir.wanted.runtime.project !== owner.wanted.runtime.project) continue;
+    return `${formatPlace(place)} would lead to ${heir.name}, which shows no maintenance page. First run fleetctl maintenance on ${heir.name}, or fleetctl maintenance off ${owner.name}`;
   }
+  return undefined;
 }
 
 function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord["wanted"]["settings"]["hosts"]) {
@@ -62,14 +68,13 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
   const source = closed.find(hasPlace) ?? closed.find(isGoing) ?? (isAllClosed ? closed[0] : undefined);
-  return source?.maintenance ?? (isNew ? recallPage(next, service, members) : undefined);
+  return source?.maintenance ?? (isNew ? recallPage(next, service) : undefined);
 }
 
-/** Returns the page that a service had before it was destroyed. A project that is deployed afresh starts without one. */
-function recallPage({ view, author }: NextState, { name, wanted }: ServiceRecord, members: readonly ServiceRecord[]) {
+/** Returns the page that a service had before it was destroyed. */
+function recallPage({ view, author }: NextState, { name, wanted }: ServiceRecord) {
   const { project } = wanted.runtime;
   if (author === "command") return recallExposure(view, project, name)?.maintenance;
-  if (members.length === 0) return undefined;
   const hasPlace = ({ hosts }: Exposure) =>
     hosts.some((one) => wanted.settings.hosts.some((place) => isSamePlace(one, place)));
   return view.get("exposure", project)?.services.findLast(hasPlace)?.maintenance;

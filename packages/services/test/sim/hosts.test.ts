@@ -247,15 +247,15 @@ it("keeps the maintenance page of a volume when such a rename is rolled back", a
 });
 
 it.for([
-  ["a service that was destroyed", [define("db", 1)], "the maintenance page"],
-  ["no project that was destroyed", [], "shop-app for all"],
-] as const)("gives a deploy the maintenance page of %s", async ([, others, answer]) => {
+  ["a service", [define("db", 1)]],
+  ["a project", []],
+] as const)("gives a deploy the maintenance page of %s that was destroyed", async ([, others]) => {
   const { user, finish, deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }), ...others);
   await setPage("shop-web", PAGE);
   await finish(user.call("destroyService", {}, "shop-web"));
   await deploy(define("app", 2, { hosts: [SHOP] }), ...others);
-  expect(visit("shop.test")).toBe(answer);
+  expect(visit("shop.test")).toBe("the maintenance page");
 });
 
 it("keeps a maintenance page on a path whose new service is deployed after a failure", async () => {

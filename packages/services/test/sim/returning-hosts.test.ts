@@ -57,3 +57,11 @@ it("lets a redirect to a foreign host return", async () => {
     { to: "https://b.test" },
   ]);
 });
+
+it("refuses a restore that would hand a path with a maintenance page to an open service", async () => {
+  const api = serve("api", 1, { ...A, prefix: "/api" });
+  const { shop, backup } = await start([serve("front", 1, A)], [serve("front", 2, A), api]);
+  const { view, fleet } = shop.sim;
+  await fleet.drive(setMaintenance({ view, writer: fleet.writer }, "shop-api", { page: "Back soon", exempt: [] }));
+  await expect(shop.restore({ backup })).rejects.toThrow("a.test/api would lead to shop-front");
+});

@@ -17,6 +17,7 @@ import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments, markCopies } from "../../gate/amendments.ts";
+import { explainEndedPage } from "../../gate/maintenance.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { explainBrokenRedirect } from "../../releases/core/redirects.ts";
 import { listRevealing, listUncovered, withoutPlaces } from "../../releases/core/revealed-pages.ts";
@@ -159,6 +160,8 @@ export function checkRelease(
   });
   if (ofRevealed.length > 0 && !isForced)
     throw new ServiceError(`${ofRevealed.join(". ")}. Add --force to accept that, or first deploy without those hosts`);
+  const endedPage = explainEndedPage(view, [...untouched, ...records]);
+  if (endedPage !== undefined && !isForced) throw new ServiceError(endedPage);
   const ofRedirect = explainBrokenRedirect(view, restore.project, [...untouched, ...records]);
   if (ofRedirect !== undefined && !isForced)
     throw new ServiceError(`${ofRedirect}. Add --force, and deploy the earlier files afterwards`);
@@ -172,7 +175,7 @@ export function checkRelease(
     ...records.flatMap(describeAmendments),
     ...lostHosts,
     ...lostPorts,
-    ...(ofRedirect === undefined ? [] : [ofRedirect]),
+    ...[endedPage, ofRedirect].filter((text) => text !== undefined),
     ...ofReturning,
     ...migrated,
     ...endedLogs,
