@@ -1,5 +1,5 @@
-// A network is internal while one of its members declares that. Others may have joined it as an external network, and
-// must not reach the internet merely because the declaring service has been destroyed.
+// A network is internal while one of its members declares that. The others must not reach the internet merely because
+// the declaring service has left.
 import { listNetworks, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { refusal } from "../core/proposal.ts";
 import { amend, amendBoth } from "./amendments.ts";
@@ -7,9 +7,12 @@ import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /** Keeps a network internal for its other members when the last service that declares it goes. @throws ServiceError */
 export function keepNetworksInternal(next: NextState, differences: readonly Difference[]): void {
-  const leaving = differences.filter(({ after }) => !isLive(after)).map(({ before }) => before);
-  const declared = listInternal(leaving.filter(isLive));
-  if (declared.length > 0) passOn(next, declared);
+  for (const { before, after } of differences) {
+    if (!isLive(before)) continue;
+    const remaining = isLive(after) ? listNetworks(after.wanted).map(({ name }) => name) : [];
+    const left = listInternal([before]).filter((name) => !remaining.includes(name));
+    if (left.length > 0) passOn(next, before, left);
+  }
   if (next.author !== "deploy") return;
   checkHeirs(next);
   checkListeners(next);
@@ -20,18 +23,29 @@ function listInternal(records: readonly ServiceRecord[]): string[] {
   return memberships.filter(({ isInternal }) => isInternal).map(({ name }) => name);
 }
 
-function passOn(next: NextState, declared: readonly string[]): void {
+function passOn(next: NextState, leaver: ServiceRecord, declared: readonly string[]): void {
   const staying = next.list().filter(isLive);
   const stillInternal = listInternal(staying);
   const abandoned = declared.filter((network) => !stillInternal.includes(network));
   for (const record of staying) {
-    const amended = amendBoth(record, (spec) => declareInternal(spec, abandoned));
+    const isDeployed = isInDeploy(next, record, leaver);
+    const amended = amendBoth(record, (spec) => declareInternal(spec, abandoned, isDeployed));
     if (amended !== record) next.put(amended);
   }
 }
 
-function declareInternal(spec: Spec, names: readonly string[]): Spec {
-  const joined = listNetworks(spec).filter(({ name, isExternal }) => isExternal && names.includes(name));
+/** Reports whether the deploy that takes a service away has also applied another one's file. */
+function isInDeploy(next: NextState, { name, wanted }: ServiceRecord, leaver: ServiceRecord): boolean {
+  if (next.author === "deploy") return next.consent.together?.some((one) => one.name === name) === true;
+  // The controller prunes the orphans when the deploy has succeeded.
+  return next.author === "controller" && wanted.runtime.project === leaver.wanted.runtime.project;
+}
+
+/** If a service has just been deployed, its file decides about the networks that it defines itself. */
+function declareInternal(spec: Spec, names: readonly string[], isDeployed: boolean): Spec {
+  const joined = listNetworks(spec).filter(
+    ({ name, isExternal }) => names.includes(name) && (isExternal || !isDeployed),
+  );
   if (joined.length === 0) return spec;
   const networks = listNetworks(spec).map((one) =>
     joined.includes(one) ? { ...one, isInternal: true as const } : one,

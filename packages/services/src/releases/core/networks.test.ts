@@ -70,6 +70,23 @@ it("keeps a network internal for those who have joined it when its project is de
   expect(cluster.read("blog-web").wanted.settings.networks).toEqual([{ name: JAIL.name }]);
 });
 
+it.each<[string, Proposal, (cluster: TestCluster) => unknown]>([
+  ["is destroyed", container("shop-worker", JAIL.name), (one) => one.command((view) => planDestroy(view, "shop-web"))],
+  ["leaves it", container("blog-web", external(JAIL.name)), (one) => one.deploy(container("shop-web"))],
+  ["is deployed alone without it", container("shop-worker", JAIL.name), (one) => one.deploy(container("shop-web"))],
+])("keeps a network internal if the only service that says so %s", (_, member, act) => {
+  const cluster = new TestCluster().run(container("shop-web", JAIL)).run(member);
+  act(cluster);
+  expect(cluster.read(member.name).wanted.settings.networks).toMatchObject([JAIL]);
+});
+
+it("opens a network for a service whose deployed file defines it as open", () => {
+  const worker = container("shop-worker", JAIL.name);
+  const cluster = new TestCluster().run(container("shop-web", JAIL)).run(worker);
+  cluster.deploy([container("shop-web"), worker]);
+  expect(cluster.read("shop-worker").wanted.settings.networks).toEqual([{ name: JAIL.name }]);
+});
+
 it("refuses a port of a Compose service that has only joined an internal network", () => {
   const publish = (...networks: Membership[]) =>
     propose(
