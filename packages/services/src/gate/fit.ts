@@ -124,7 +124,11 @@ export function findFittingFallback(view: ServiceView, service: ServiceRecord): 
   const { name, wanted } = service;
   const running = findRunningSpec(service);
   if (running?.revision === wanted.revision) return undefined;
-  const reason = explainMisfit(view, service, wanted.revision);
+  const awaited = service.after.map((other) => view.listedService(other));
+  const migration = awaited.find(
+    (other) => other !== undefined && other.phase !== "deployed" && isMigration(other.wanted),
+  );
+  const reason = explainMisfit(view, service, wanted.revision) ?? (migration && `it still waits for ${migration.name}`);
   if (reason === undefined) return undefined;
   if (running !== undefined) return running;
   throw new ServiceError(
