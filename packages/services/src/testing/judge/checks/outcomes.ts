@@ -105,6 +105,11 @@ export class OutcomeCheck implements Check {
       listOpenPorts(before, name).some((port) =>
         file.some((one) => one.name !== name && one.keys.listen?.includes(port)),
       );
+    // An orphan has to stop before another service can have its published port, or publish its port.
+    const freed = doomed.flatMap((name) => listOpenPorts(before, name));
+    const published = [...file, ...this.#model.deployed].flatMap(({ keys }) => keys.publish ?? []);
+    const asked = file.flatMap(({ keys }) => [...(keys.listen ?? []), ...(keys.publish ?? [])]);
+    if (asked.some((port) => freed.includes(port) && published.includes(port))) return false;
     if (file.some(movesPort) || this.#mayChangeInherited(file, before)) return false;
     return file.every(
       (service) => this.#keepsLayout(service) && (service.keys.after ?? []).every((one) => names.includes(one)),
