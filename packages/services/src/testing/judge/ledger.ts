@@ -18,9 +18,11 @@ class Account {
   readonly entries: Entry[] = [];
   /** The last acknowledged write. */
   last: number | undefined;
+  /** The machine of that write. */
+  machineId: string | undefined;
   /** The contents that the restores under way may bring back. */
   readonly restorable = new Set<number | undefined>();
-  /** The contents that restores have brought back or replaced. */
+  /** The contents that restores have brought back or replaced, and those that moves have left behind. */
   readonly undoable = new Set<number | undefined>();
   /** Set while an undo is under way, or a restore whose content the user cannot know. */
   alsoAccepts: "undoable" | "anything" | undefined;
@@ -62,6 +64,8 @@ export class Ledger {
       if (account.mayReturnTo(found)) this.#adopt(path, found);
       const evidence = `${name} finds write ${found} in ${path} on ${machineId}, instead of ${account.last}`;
       demand(found === account.last, "data-kept", evidence);
+      if (account.machineId !== undefined && account.machineId !== machineId) account.undoable.add(account.last);
+      account.machineId = machineId;
       const atMs = this.#cluster.nowMs;
       this.#parents.set(++this.#writes, { content: account.last, atMs });
       account.last = this.#writes;

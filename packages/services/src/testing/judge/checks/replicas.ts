@@ -65,6 +65,7 @@ export class ReplicaCheck implements Check {
     if (verb === "start") for (const name of all) this.#expect(name).isStopped &&= undefined;
     if (verb === "stop" || verb === "start" || verb === "restart")
       for (const name of named) this.#expect(name).isStopped = verb === "stop";
+    if (verb === "stop") for (const name of named) this.#noteEndOfReplicas(name);
     if (isProjectRestore(command)) for (const name of all) this.#noteRestore(name);
     // These commands may destroy a service that a command in between brings back with its earlier state.
     if (!typed.wasAtRest && (verb === "rollback" || isProjectRestore(command)))
@@ -106,11 +107,15 @@ export class ReplicaCheck implements Check {
   }
 
   #noteScaling(name: string, count: number): void {
+    this.#expect(name).counts = [count];
+    if (count === 0) this.#noteEndOfReplicas(name);
+  }
+
+  #noteEndOfReplicas(name: string): void {
     const expected = this.#expect(name);
-    expected.counts = [count];
     // The user has kept the failed code on the data, which the earlier code may no longer fit.
     const hasStayedOnData = expected.wasLeftAlone && this.#model.listFiles(name).some(hasData);
-    if (count === 0 && hasStayedOnData) expected.fallback = undefined;
+    if (hasStayedOnData) expected.fallback = undefined;
   }
 
   #noteRestore(name: string): void {
