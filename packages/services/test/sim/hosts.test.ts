@@ -250,10 +250,11 @@ it.for([
   ["a service", [define("db", 1)]],
   ["a project", []],
 ] as const)("gives a deploy the maintenance page of %s that was destroyed", async ([, others]) => {
-  const { user, finish, deploy, setPage, visit } = await start();
+  const { sim, user, finish, deploy, setPage, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP] }), ...others);
   await setPage("shop-web", PAGE);
   await finish(user.call("destroyService", {}, "shop-web"));
+  await sim.fleet.run(60_000);
   await deploy(define("app", 2, { hosts: [SHOP] }), ...others);
   expect(visit("shop.test")).toBe("the maintenance page");
 });

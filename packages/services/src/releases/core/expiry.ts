@@ -49,8 +49,11 @@ export function planExpiry(view: ServiceView): Write[] {
       .values()
       .map(({ project }) => project),
   );
+  // The next deploy of a host gets its maintenance page back.
+  const hasPage = (project: string) =>
+    view.get("exposure", project)?.services.some(({ maintenance }) => maintenance !== undefined) === true;
   const forgotten = [...view.all("exposure").keys()].filter(
-    (project) => !inUse.has(project) && !restorable.has(project),
+    (project) => !inUse.has(project) && !restorable.has(project) && !hasPage(project),
   );
   const ofExposures = forgotten.map((project) => [view.put("exposure", project, undefined)]);
   return [...ofReleases, ...ofBaselines, ...ofPruned, ...ofExposures].slice(0, WRITES_MAX / 2).flat();
