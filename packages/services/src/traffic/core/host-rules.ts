@@ -280,7 +280,8 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
   }
   if (isDeeper(successor, owner)) return admitBoth(requested, access);
   // A service that gives a path up to the one above keeps its own lists there, and goes on inheriting the others.
-  const rules = isDeeper(owner, successor) ? [owner, ...wanted] : wanted;
+  const own = lists.dropped.find((one) => one.service === owner.service && isSamePlace(one, owner)) ?? owner;
+  const rules = isDeeper(owner, successor) ? [own, ...wanted] : wanted;
   const coming = resolveAccess(rules, place);
   // Both services may inherit one list, whose new form then replaces the old one.
   const choose = (kind: AccessKind) =>
