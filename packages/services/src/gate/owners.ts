@@ -18,6 +18,7 @@ import { type Difference, isLive, type NextState } from "./next-state.ts";
 export function keepOneOwner(next: NextState): void {
   const proposals = [...next.proposals.values()];
   noteMoves(next);
+  for (const { name } of next.listOrphans()) dropUnmetClaims(next, name, proposals);
   for (const orphan of next.listOrphans())
     if (proposals.some((proposal) => isInTheWay(next, orphan, proposal))) next.prune(orphan.name);
   if (next.author !== "deploy") undoFailedMoves(next);
@@ -39,6 +40,12 @@ export function keepOneOwner(next: NextState): void {
 /** Reports whether a service takes a subject from one that `--prune` destroys, which may keep it until then. */
 const isReplacing = (receiver: ServiceRecord, orphan: string, subject: string): boolean =>
   listMoves(receiver).some((move) => move.isReplacing === true && move.from === orphan && move.subject === subject);
+
+/** An orphan need not make way for a host or a port at which a third service still answers. */
+function dropUnmetClaims(next: NextState, orphan: string, proposals: readonly Proposal[]): void {
+  const moves = proposals.flatMap(({ name }) => listMoves(next.get(name)));
+  for (const { from, subject } of moves) if (from !== orphan) giveUp(next, orphan, subject, []);
+}
 
 /** Reports whether an orphan has to go before another service can start. */
 const isInTheWay = (next: NextState, orphan: ServiceRecord, proposal: Proposal): boolean =>
