@@ -28,7 +28,14 @@ export class PortCheck implements Check {
     this.#model = model;
   }
 
-  onAccepted({ command }: Typed): void {
+  onAccepted({ command, answer }: Typed): void {
+    // The next command may replace this one before any rest shows what it has withheld.
+    for (const warning of answer.warnings ?? []) {
+      const [, port, service] = /^port (\d+) of (\S+) stays closed/.exec(warning) ?? [];
+      if (service === undefined) continue;
+      const name = unqualify(service);
+      for (const { version } of this.#model.listFiles(name)) this.#withheld.add(`${name} ${version} ${port}`);
+    }
     for (const service of command.file) {
       const allowed = this.#allowed.getOrInsertComputed(service.name, () => new Set());
       for (const port of listWantedPorts(service)) allowed.add(port);
