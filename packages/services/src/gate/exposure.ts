@@ -49,13 +49,15 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
     .filter(({ service }) => service === name)
     .map((rule) => guardPlace(rule, resolveAccess(rules, rule)));
   const publishing = hasReplacedAll(view, record) ? [wanted] : specs;
+  // Like a user, a project that a deploy has removed stays out if that deploy fails.
+  const granting = record.isRolledBack ? specs : [wanted];
   const published = publishing.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
   return {
     service: name,
     hosts,
     ports: [...new Set(specs.flatMap(listProxyPorts))],
     published: published.length === 0 ? undefined : published.flat(),
-    allowFrom: [...new Set(specs.flatMap(({ settings }) => settings.allowFrom))],
+    allowFrom: [...new Set(granting.flatMap(({ settings }) => settings.allowFrom))],
     networks: wanted.settings.networks,
     maintenance: record.maintenance,
     redirects: good.settings.redirects,

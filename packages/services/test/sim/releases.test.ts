@@ -115,6 +115,12 @@ it("keeps the restrictions of the old code when untried code is reverted", async
   expect(read()?.wanted.settings).toMatchObject({ allowedClients: OFFICE, listeners: [], allowFrom: [] });
 });
 
+it("keeps a project out that a failed deploy has removed from AllowFrom=", async () => {
+  const { user, finish, read } = await start([web(1, { allowFrom: ["blog", "wiki"] })]);
+  await finish(user.deploy([web(2, { behaviour: "fail", allowFrom: ["blog", "docs"] })]));
+  expect(read()).toMatchObject({ phase: "reverted", wanted: { settings: { allowFrom: ["blog"] } } });
+});
+
 it("runs a one-off command once, whatever is done to it", async () => {
   const { sim, user, finish } = await start([web(1)]);
   const starts: string[] = [];
