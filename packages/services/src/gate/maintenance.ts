@@ -6,8 +6,8 @@ import { type Exposure, ServiceError, type ServiceRecord } from "@keelson/servic
 import { listMembers } from "../core/history.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-settings.ts";
-import { recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
+import { listSuccessors } from "./returning.ts";
 
 /**
  * Gives a service that gets its first hosts the page that its project shows there, or at all its hosts. A page covers
@@ -19,10 +19,12 @@ export function keepMaintenancePages(next: NextState, differences: readonly Diff
   for (const { name, before } of differences) {
     const after = next.find(name);
     if (after === undefined || after.maintenance !== undefined) continue;
-    const known = before?.phase === "destroying" ? [] : (before?.wanted.settings.hosts ?? []);
+    // A service whose first deploy has failed has had no visitors yet.
+    const isRetried = next.author === "deploy" && before?.good === undefined && before?.isRestored !== true;
+    const known = isLive(before) && !isRetried ? before.wanted.settings.hosts : [];
     const { hosts } = after.wanted.settings;
     if (hosts.length === 0 || hosts.some((place) => known.some((one) => isSamePlace(one, place)))) continue;
-    const maintenance = findPage(next, after, hosts);
+    const maintenance = findPage(next, after);
     if (maintenance !== undefined) next.update(name, { maintenance });
   }
   if (next.author !== "controller" && next.consent.isForced !== true) checkClosedPaths(next);
@@ -53,29 +55,46 @@ export function explainEndedPage(view: ServiceView, result: readonly ServiceReco
   return undefined;
 }
 
-function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord["wanted"]["settings"]["hosts"]) {
-  const members = listMembers(next.view, service.wanted.runtime.project);
-  const closed = members.filter(({ maintenance }) => maintenance !== undefined);
-  const rules = listHostRules(next.view.listedServices());
-  const owners = places.map((place) => listEnclosing(rules, place)[0]?.service);
-  const hasPlace = ({ name, wanted }: ServiceRecord) =>
-    owners.includes(name) || wanted.settings.hosts.some((one) => places.some((place) => isSamePlace(one, place)));
-  // A service that goes may have been renamed together with its host.
-  const isNew = !members.some(({ name }) => name === service.name);
-  const isGoing = ({ name }: ServiceRecord) =>
-    isNew && (!isLive(next.find(name)) || next.listOrphans().includes(next.get(name)));
-  const isAllClosed = members.every(
-    ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
+/** A service with hosts, as it is now or was when it went. */
+type Site = Pick<Exposure, "service" | "hosts" | "maintenance" | "releaseMs">;
+
+/** Returns the page of the first service that a new one may be continuing. */
+function findPage(next: NextState, { name, wanted, good }: ServiceRecord): ServiceRecord["maintenance"] {
+  const { view } = next;
+  const { runtime, settings } = wanted;
+  const members = listMembers(view, runtime.project);
+  const living = members.filter((one) => one.wanted.settings.hosts.length > 0).map(describeSite);
+  const remembered = view.get("exposure", runtime.project)?.services ?? [];
+  const gone = remembered.filter(
+    (one) => one.hosts.length > 0 && !members.some((member) => member.name === one.service),
   );
-  const source = closed.find(hasPlace) ?? closed.find(isGoing) ?? (isAllClosed ? closed[0] : undefined);
-  return source?.maintenance ?? (isNew ? recallPage(next, service) : undefined);
+  const rules = listHostRules(view.listedServices());
+  const owners = settings.hosts.map((place) => listEnclosing(rules, place)[0]?.service);
+  const unserved = settings.hosts.filter((_, index) => owners[index] === undefined);
+  const hasSamePlace = ({ hosts }: Site) =>
+    hosts.some((one) => settings.hosts.some((place) => isSamePlace(one, place)));
+  // A service that goes may have been renamed together with its host.
+  const isGoing = ({ service }: Site) => !isLive(next.find(service)) || next.listOrphans().includes(next.get(service));
+  const isNew = !members.some((one) => one.name === name) || (next.author === "deploy" && good === undefined);
+  const candidates: Site[] = [
+    ...living.filter((site) => owners.includes(site.service) || hasSamePlace(site)),
+    ...(isNew ? living.filter(isGoing) : []),
+    ...gone.filter(({ service }) => service === name),
+    ...unserved.flatMap((place) => gone.findLast(({ hosts }) => listEnclosing(hosts, place).length > 0) ?? []),
+    ...(next.author === "command" ? listSuccessors(view, { name, runtime }, next.consent.together ?? []) : []),
+    ...selectIfAllClosed(living.length > 0 ? living : selectLastRelease(gone)),
+  ];
+  return candidates.find(({ maintenance }) => maintenance !== undefined)?.maintenance;
 }
 
-/** Returns the page that a service had before it was destroyed. */
-function recallPage({ view, author }: NextState, { name, wanted }: ServiceRecord) {
-  const { project } = wanted.runtime;
-  if (author === "command") return recallExposure(view, project, name)?.maintenance;
-  const hasPlace = ({ hosts }: Exposure) =>
-    hosts.some((one) => wanted.settings.hosts.some((place) => isSamePlace(one, place)));
-  return view.get("exposure", project)?.services.findLast(hasPlace)?.maintenance;
-}
+const describeSite = ({ name, wanted, maintenance }: ServiceRecord): Site => ({
+  service: name,
+  hosts: wanted.settings.hosts,
+  maintenance,
+});
+
+const selectIfAllClosed = (sites: readonly Site[]): readonly Site[] =>
+  sites.every(({ maintenance }) => maintenance !== undefined) ? sites : [];
+
+const selectLastRelease = (gone: readonly Site[]): Site[] =>
+  gone.filter(({ releaseMs }) => releaseMs === gone.at(-1)?.releaseMs);

@@ -259,6 +259,43 @@ it.for([
   expect(visit("shop.test")).toBe("the maintenance page");
 });
 
+it.for([
+  ["a path below it", define("api", 2, { hosts: [ADMIN] }), ADMIN],
+  ["a further host", define("blog", 2, { hosts: [WWW] }), WWW],
+  ["its new host", define("web", 2, { hosts: [WWW] }), WWW],
+  ["a service that had no host", define("db", 2, { hosts: [SHOP] }), SHOP],
+] as const)("shows the page of a destroyed service at %s", async ([, service, { host, prefix }]) => {
+  const { user, finish, deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("db", 1));
+  await setPage("shop-web", PAGE);
+  await finish(user.call("destroyService", {}, "shop-web"));
+  await deploy(service);
+  expect(visit(host, prefix)).toBe("the maintenance page");
+});
+
+it.for([
+  ["has been destroyed", SHOP, true],
+  ["has another host", WWW, false],
+] as const)("gives a service that returns the page of a successor that %s", async ([, place, isDestroyed]) => {
+  const { user, finish, deploy, rollBack, setPage, visit } = await start();
+  const blog = define("blog", 1, { hosts: [{ host: "blog.test", prefix: "" }] });
+  await deploy(define("web", 1, { hosts: [SHOP] }), blog);
+  await deploy(define("site", 2, { hosts: [place] }), blog);
+  await setPage("shop-site", PAGE);
+  if (isDestroyed) await finish(user.call("destroyService", {}, "shop-site"));
+  await rollBack(1);
+  expect([visit("shop.test"), visit("blog.test")]).toEqual(["the maintenance page", "shop-blog for all"]);
+});
+
+it("keeps a page that was turned on between two attempts at a rename", async () => {
+  const { deploy, setPage, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("site", 2, { hosts: [WWW], behaviour: "fail" }));
+  await setPage("shop-web", PAGE);
+  await deploy(define("site", 3, { hosts: [WWW] }));
+  expect(visit("www.test")).toBe("the maintenance page");
+});
+
 it("keeps a maintenance page on a path whose new service is deployed after a failure", async () => {
   const { deploy, setPage, visit } = await start();
   const web = define("web", 1, { hosts: [SHOP] });
