@@ -47,7 +47,7 @@ export class SimVolumes extends SimServices {
     const sim = new SimVolumes(4, rng);
     const { fleet } = sim;
     sim.onStart = ({ id }, unit, content) => {
-      sim.#mounts.set(unit, [...simulateMounts(unit, content).values()]);
+      sim.#mounts.set(`${id} ${unit}`, [...simulateMounts(unit, content).values()]);
       sim.#write(id, unit);
     };
     fleet.clock.every(150, () => {
@@ -151,7 +151,7 @@ export class SimVolumes extends SimServices {
   }
 
   #write(machineId: string, unit: string): void {
-    for (const path of this.#mounts.get(unit) ?? []) {
+    for (const path of this.#mounts.get(`${machineId} ${unit}`) ?? []) {
       const [found, expected] = [this.disks.directories.get(`${machineId} ${path}`), this.expected.get(path)];
       if (found !== expected)
         this.fleet.failures.push(
