@@ -226,6 +226,10 @@ export const ServiceRecord = z.object({
   protectedBackups: z.array(z.array(z.string())).optional(),
   /** Set if one of those attempts has failed after it had run on the data. Missing in version 0.6.0. */
   mayHaveMigrated: z.literal(true).optional(),
+  /** The unnamed volumes that the user has given up, each with the first revision without it. Missing in 0.6.0. */
+  givenUpVolumes: z
+    .array(z.object({ unit: z.string(), path: z.string(), machineId: z.string(), revision: z.number() }))
+    .optional(),
   /** Set if a restore has deployed it. That says nothing about the data, so `protectedBackups` stay. */
   isRestored: z.boolean().optional(),
   /** Set if a rollback has asked for the wanted spec. */

@@ -12,8 +12,11 @@ import { checkLostVolumes } from "../data/core/lost-volumes.ts";
 import { checkMachine } from "../data/core/machine.ts";
 import { applyPins } from "../data/core/pins.ts";
 import { pinSharers } from "../data/core/placement.ts";
+import { noteGivenUp } from "../data/core/unnamed.ts";
+import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
 import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
 import type { NextState } from "./next-state.ts";
+import { pinReverted, pinRolledBack } from "./unnamed.ts";
 
 /** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
 export function keepDataSafe(next: NextState): void {
@@ -31,20 +34,37 @@ export function keepDataSafe(next: NextState): void {
   }
   for (const proposal of proposals) checkDatabaseReplicas(proposal);
   const guarded = guardData(view, proposals, consent);
-  // A user who gives up the newer volume has already confirmed the return to the older one.
-  const isConfirmed = consent.isForced === true || (consent.forgetData ?? []).length > 0;
-  for (const proposal of isConfirmed ? [] : rolledBack) checkGivenUpVolumes(view, proposal, consent);
+  for (const proposal of rolledBack)
+    if (!hasConfirmedReturn(next, proposal)) checkGivenUpVolumes(view, proposal, consent);
+  const regained = rolledBack.flatMap((one) => pinRolledBack(next, one, hasConfirmedReturn(next, one)));
+  for (const { name } of proposals) {
+    const givenUpVolumes = noteGivenUp(view, next.get(name), guarded.pins, consent.forgetData ?? []);
+    if (givenUpVolumes !== undefined) next.update(name, { givenUpVolumes });
+  }
   for (const proposal of consent.isForced ? [] : rolledBack) checkUnpinning(view, proposal, consent);
   for (const proposal of next.author === "deploy" ? proposals : []) checkHandover(next, proposal, guarded.displaced);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
-  const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
+  const pins = [
+    ...guarded.pins,
+    ...regained,
+    ...pinReverted(next),
+    ...pinHomes(view, changes),
+    ...pinAdopted(view, changes),
+  ];
   // A service that takes over a plain unit gets that unit's pin.
   const placed = proposals.filter(({ name }) => next.get(name).takeover.length === 0);
   const site = { view, pins: applyPins(view, pins), proposals: placed, forgetData: consent.forgetData ?? [] };
   const updates = [...pins, ...pinSharers(site), ...noteFormerUsers(view, changes)];
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
+}
+
+/** A user who gives up a service's newer volume, or that of its successor, has confirmed its return to the older one. */
+function hasConfirmedReturn({ view, consent }: NextState, { name }: Proposal): boolean {
+  const { isForced = false, forgetData = [], orphans = [] } = consent;
+  const newer = [name, ...orphans].flatMap((service) => listStoredVolumes(view, service));
+  return isForced || newer.some((one) => forgetData.includes(nameVolume(one)) || forgetData.includes(one.path));
 }
 
 /**

@@ -12,6 +12,7 @@ import type {
 import { replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
 import { listPossibleSpecs } from "../../core/progress.ts";
+import { mayReturnToUnnamed } from "../../data/core/unnamed.ts";
 import { planBackup, planUpload } from "./backup-plan.ts";
 import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
@@ -247,10 +248,11 @@ function planTest(subject: Subject): Plan {
 
 /** A service that has given up a volume still returns to it if its new version fails. @throws ServiceError */
 function requireNoWayBack(view: ServiceView, { path, machineId }: VolumeRecord, subject: string): void {
-  const mayReturn = (record: ServiceRecord) =>
-    record.phase !== "destroying" &&
+  const hasNamedIt = (record: ServiceRecord) =>
     view.fleet.pin(replicaUnit(record.name, 1))?.machineId === machineId &&
     listPossibleSpecs(record).some(({ writes = [] }) => writes.includes(path));
+  const mayReturn = (record: ServiceRecord) =>
+    record.phase !== "destroying" && (hasNamedIt(record) || mayReturnToUnnamed(view, record, path));
   const service = view.listedServices().find(mayReturn);
   if (service !== undefined)
     throw new ServiceError(

@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Failure, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasRun } from "../../core/revisions.ts";
+import { listUsedBy } from "../../data/core/unnamed.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { mayAdvance, undoRelease } from "../../replicas/core/rollout/states.ts";
@@ -18,7 +19,8 @@ export function explainIrreversible(
   const { name, wanted } = service;
   if (before === undefined) return "it has no earlier revision";
   if (wanted.runtime.isJob && wanted.settings.schedule === undefined) return "a job that has run cannot be undone";
-  const hasData = wanted.hasVolumes || before.hasVolumes || listStoredVolumes(view, name).length > 0;
+  const unnamed = [...listStoredVolumes(view, name), ...listUsedBy(view, service, before.revision)];
+  const hasData = wanted.hasVolumes || before.hasVolumes || unnamed.length > 0;
   if (hasData) return "the new revision may have changed the data in its volumes";
   // It was accepted without replicas, and a revert has no fallback if it fails.
   const isUntried = !hasRun(service, findCode(service, before.revision));
