@@ -55,7 +55,8 @@ export function keepDataSafe(next: NextState): void {
   ];
   // A service that takes over a plain unit gets that unit's pin.
   const placed = proposals.filter(({ name }) => next.get(name).takeover.length === 0);
-  const site = { view, pins: applyPins(view, pins), proposals: placed, forgetData: consent.forgetData ?? [] };
+  const deployed = (consent.together ?? proposals).map(({ name }) => name);
+  const site = { view, pins: applyPins(view, pins), proposals: placed, deployed, forgetData: consent.forgetData ?? [] };
   const updates = [...pins, ...pinSharers(site), ...noteFormerUsers(view, changes)];
   for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
 }

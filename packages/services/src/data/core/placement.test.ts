@@ -92,3 +92,15 @@ it("does not prune a service because another machine has a volume of the same na
   const cluster = new TestCluster().run(define("db", "rkt/volumes/rows", on("m2")), "m2").run(twin, "m1");
   expect(() => cluster.deploy(twin, { orphans: ["db"], isPruning: true })).toThrow("add --forget-data rows");
 });
+
+it("does not stop a running service for a volume whose machine is offline", () => {
+  const cluster = start().run(propose({ replicas: 1 }), "m1");
+  const web = define("web", "rkt/volumes/rows", "", { version: 2 });
+  expect(() => cluster.loseMachine("m2").deploy(web)).toThrow("web would stop and wait for m2");
+});
+
+it("waits for a deploy that is about to choose the machine of a volume", () => {
+  const cluster = new TestCluster();
+  cluster.deploy(define("app", "uploads"));
+  expect(() => cluster.deploy(define("worker", "uploads", on("m2")))).toThrow("app is about to create the volume");
+});

@@ -7,6 +7,7 @@ import { type MachineId, quoteShellWord } from "@keelson/types";
 import { readMachineMetadata, refusal } from "../../core/proposal.ts";
 import { changePin, type Pin, type PinChange } from "./pins.ts";
 import { type Anchor, groupSharers, listAnchors, listSharers, type Sharer, type Site } from "./sharing.ts";
+import { isData, nameVolume } from "./volumes.ts";
 
 /** Pins the replicas that gain a volume. @throws ServiceError if no machine has all the volumes of a group */
 export function pinSharers(site: Site): PinChange[] {
@@ -16,6 +17,7 @@ export function pinSharers(site: Site): PinChange[] {
   for (const group of groupSharers(site, sharers)) {
     const machineId = group.some(({ gained }) => gained.length > 0) ? findMachine(site, group) : undefined;
     if (machineId === undefined) continue;
+    for (const sharer of group) checkReachable(site, sharer, machineId);
     // The further replicas of a service follow the first one's pin.
     const firsts = group.filter(({ unit, proposal }) => unit === replicaUnit(proposal.name, 1));
     for (const sharer of firsts.filter((one) => mayPin(site, one, machineId)))
@@ -32,9 +34,40 @@ function findMachine(site: Site, group: readonly Sharer[]): MachineId | undefine
     return hasCommonVolume(group) ? undefined : chooseMachine(site, group, listFitting(site, group));
   const common = first.machines.filter((id) => anchors.every(({ machines }) => machines.includes(id)));
   if (common.length === 0) throw refuseSplit(site, group, first, anchors);
+  for (const sharer of group) checkUnplacedUsers(site, sharer);
   const isOneService = group.every(({ proposal }) => proposal === first.sharer.proposal);
   if (isOneService && !anchors.some(({ hasData }) => hasData)) return undefined;
   return common.length === 1 ? common[0] : chooseMachine(site, group, common);
+}
+
+/** A running replica stops before it goes to its new volume, and that cannot be reverted. @throws ServiceError */
+function checkReachable({ view }: Site, { unit, proposal, gained }: Sharer, machineId: MachineId): void {
+  const present = view.fleet.unit(unit)?.target;
+  if (present === undefined || present === machineId || gained.length === 0) return;
+  if (view.fleet.machine(present) === undefined) return;
+  const isOffline = view.fleet.machine(machineId) === undefined;
+  if (isOffline || Object.keys(view.fleet.cordonsOf(machineId)).length > 0)
+    throw refusal(
+      proposal,
+      "",
+      `${proposal.name} would stop and wait for ${view.nameOf(machineId)}, which has its new volumes but is ${isOffline ? "offline" : "cordoned"}. Deploy it when that machine is back`,
+    );
+}
+
+/** The scheduler may at any moment choose another machine for a service that is about to create a volume. @throws ServiceError */
+function checkUnplacedUsers({ view, pins, deployed }: Site, { proposal, unit, gained }: Sharer): void {
+  const unpinned = gained.filter(
+    (path) => isData(path) && !pins.values().some(({ volumes }) => volumes.includes(path)),
+  );
+  for (const other of unpinned.length === 0 ? [] : view.listedServices()) {
+    const path = other.wanted.writes?.find((one) => unpinned.includes(one));
+    if (path === undefined || other.phase !== "deploying" || deployed.includes(other.name)) continue;
+    throw refusal(
+      proposal,
+      "",
+      `${other.name} is about to create the volume ${nameVolume({ unit, path })}, on a machine that is not known yet. Wait until its deploy has ended`,
+    );
+  }
 }
 
 const hasCommonVolume = (group: readonly Sharer[]): boolean =>
@@ -96,7 +129,7 @@ function describeRemedy({ view }: Site, { sharer }: Anchor, other: Anchor | unde
   if (sharer.requirements.machineId === undefined)
     return view.fleet.pin(sharer.unit) === undefined
       ? general
-      : `First run fleetctl move ${sharer.proposal.name} ${view.nameOf(target)}`;
+      : `First run fleetctl move ${sharer.proposal.settings.replicas > 1 ? sharer.unit : sharer.proposal.name} ${view.nameOf(target)}`;
   if (other.sharer !== sharer || other.volume === undefined) return general;
   return `${general}. To give it an empty volume of its own, add --forget-data ${quoteShellWord(other.volume)}`;
 }

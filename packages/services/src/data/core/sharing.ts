@@ -13,6 +13,8 @@ export interface Site {
   readonly view: ServiceView;
   readonly pins: ReadonlyMap<UnitName, Pin>;
   readonly proposals: readonly Proposal[];
+  /** The names of all services of the command, which may take several transactions. */
+  readonly deployed: readonly string[];
   readonly forgetData: readonly string[];
 }
 
@@ -136,7 +138,8 @@ function findPinAnchor({ view, pins }: Site, sharer: Sharer): Anchor | undefined
     unnamedVolumeTarget(path) !== undefined || sharer.volumes.some((one) => overlap(one, path));
   const hasData = pin.volumes.some(isUsed);
   if (!hasData && view.fleet.machine(pin.machineId) === undefined) return undefined;
-  const fact = `${sharer.proposal.name} has its volumes on ${view.nameOf(pin.machineId)}`;
+  const { name, settings } = sharer.proposal;
+  const fact = `${settings.replicas > 1 ? sharer.unit : name} has its volumes on ${view.nameOf(pin.machineId)}`;
   return { sharer, machines: [pin.machineId], fact, hasData };
 }
 
