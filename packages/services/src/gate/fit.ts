@@ -8,7 +8,7 @@ import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from 
 import { findDeployment, findRelease, listStoredReleases, readOwn } from "../core/catalog.ts";
 import { listEarlier } from "../core/graph.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
-import { findRunningSpec } from "../core/progress.ts";
+import { findRunningSpec, wantsReplicas } from "../core/progress.ts";
 import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
 import type { NextState } from "./next-state.ts";
@@ -115,22 +115,20 @@ export function explainMisfit(
 }
 
 /**
- * Returns the running spec of a service whose new code still lacks its migration. A one-off command gets that
- * instead.
+ * Returns the spec for a one-off command. That is the wanted one, unless its code still lacks its migration.
  *
- * @throws ServiceError if no version of the service has run yet
+ * @throws ServiceError if the code that has last run does not fit the data either
  */
-export function findFittingFallback(view: ServiceView, service: ServiceRecord): Spec | undefined {
-  const { name, wanted } = service;
+export function chooseOneOffSpec(view: ServiceView, service: ServiceRecord): Spec {
+  const { name, wanted, after } = service;
   const running = findRunningSpec(service);
-  if (running?.revision === wanted.revision) return undefined;
-  const awaited = service.after.map((other) => view.listedService(other));
-  const migration = awaited.find(
-    (other) => other !== undefined && other.phase !== "deployed" && isMigration(other.wanted),
-  );
-  const reason = explainMisfit(view, service, wanted.revision) ?? (migration && `it still waits for ${migration.name}`);
-  if (reason === undefined) return undefined;
-  if (running !== undefined) return running;
+  const explain = ({ revision }: Spec) =>
+    revision === running?.revision && wantsReplicas(service) ? undefined : explainMisfit(view, service, revision);
+  const awaited = after.map((other) => view.listedService(other)).filter((other) => other !== undefined);
+  const migration = awaited.find((other) => other.phase !== "deployed" && isMigration(other.wanted));
+  const reason = explain(wanted) ?? (migration && `it still waits for ${migration.name}`);
+  if (reason === undefined) return wanted;
+  if (running !== undefined && explain(running) === undefined) return running;
   throw new ServiceError(
     `${name} may not understand the data, because ${reason}. Deploy the project until its migration succeeds, or run the command in the migration's service`,
   );

@@ -5,7 +5,7 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import type { Proposal } from "../core/proposal.ts";
-import { checkManualRun, findFittingFallback } from "../gate/fit.ts";
+import { checkManualRun, chooseOneOffSpec } from "../gate/fit.ts";
 import { admit } from "../gate/gate.ts";
 import { NextState } from "../gate/next-state.ts";
 import { proposeOneOff } from "../jobs/core/one-off.ts";
@@ -29,7 +29,7 @@ export async function runCommand(
   requireFeature(parts.view, clientKey === undefined ? "oneOffCommands" : "attachedCommands");
   const id = parts.random.u64().toString(16).padStart(6, "0").slice(-6);
   const plan = await commit(parts, async () => {
-    const source = await storedProposal(parts, name, findFittingFallback(parts.view, existing(parts, name)));
+    const source = await storedProposal(parts, name, chooseOneOffSpec(parts.view, existing(parts, name)));
     const job = proposeOneOff(source, command, id, clientKey);
     await check?.(job);
     const at = await readCircumstances(parts, [job.name]);
