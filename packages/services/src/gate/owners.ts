@@ -3,7 +3,8 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listPossibleSpecs } from "../core/history.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
-import { listMoves } from "../traffic/core/moves.ts";
+import { listHostRules, listListenerRules } from "../traffic/core/host-rules.ts";
+import { listMoves, nameHost, namePort } from "../traffic/core/moves.ts";
 import { type Claim, claimHost, findClaim, giveUp, listClaims, listContested } from "./claims.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
 import { finishReplacements, noteMoves, reinstate, undoFailedMoves } from "./moves.ts";
@@ -41,10 +42,18 @@ export function keepOneOwner(next: NextState): void {
 const isReplacing = (receiver: ServiceRecord, orphan: string, subject: string): boolean =>
   listMoves(receiver).some((move) => move.isReplacing === true && move.from === orphan && move.subject === subject);
 
-/** An orphan need not make way for a host or a port at which a third service still answers. */
+/** An orphan need not make way for a host or a port at which another service answers. */
 function dropUnmetClaims(next: NextState, orphan: string, proposals: readonly Proposal[]): void {
-  const moves = proposals.flatMap(({ name }) => listMoves(next.get(name)));
-  for (const { from, subject } of moves) if (from !== orphan) giveUp(next, orphan, subject, []);
+  const contested = proposals.flatMap((proposal) => listContested(next.view, next.get(orphan), proposal));
+  if (contested.length === 0) return;
+  const records = next.view.listedServices();
+  const hosts = listHostRules(records);
+  const isForeign = ({ service }: { readonly service: string }) => service !== orphan;
+  const taken = [
+    ...hosts.filter(isForeign).map(nameHost),
+    ...listListenerRules(records, hosts).filter(isForeign).map(namePort),
+  ];
+  for (const subject of contested) if (taken.includes(subject)) giveUp(next, orphan, subject, []);
 }
 
 /** Reports whether an orphan has to go before another service can start. */
