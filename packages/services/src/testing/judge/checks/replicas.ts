@@ -66,6 +66,9 @@ export class ReplicaCheck implements Check {
     if (verb === "stop" || verb === "start" || verb === "restart")
       for (const name of named) this.#expect(name).isStopped = verb === "stop";
     if (verb === "stop") for (const name of named) this.#noteEndOfReplicas(name);
+    // A service that an unfinished restore brings back is stopped if the rest of its project is.
+    if (verb === "stop" && !typed.wasAtRest)
+      for (const name of this.#expectations.keys()) if (!all.includes(name)) this.#expect(name).isStopped = undefined;
     if (isProjectRestore(command)) for (const name of all) this.#noteRestore(name);
     // These commands may destroy a service that a command in between brings back with its earlier state.
     if (!typed.wasAtRest && (verb === "rollback" || isProjectRestore(command)))
