@@ -31,7 +31,7 @@ function findMachine(site: Site, group: readonly Sharer[]): MachineId | undefine
   const anchors = group.flatMap((sharer) => listAnchors(site, sharer));
   const [first] = anchors;
   if (first === undefined)
-    return hasCommonVolume(group) ? undefined : chooseMachine(site, group, listFitting(site, group));
+    return staysTogether(site, group) ? undefined : chooseMachine(site, group, listFitting(site, group));
   const common = first.machines.filter((id) => anchors.every(({ machines }) => machines.includes(id)));
   if (common.length === 0) throw refuseSplit(site, group, first, anchors);
   for (const sharer of group) checkUnplacedUsers(site, sharer);
@@ -70,8 +70,12 @@ function checkUnplacedUsers({ view, pins, deployed }: Site, { proposal, unit, ga
   }
 }
 
-const hasCommonVolume = (group: readonly Sharer[]): boolean =>
-  group.some((first) => first.volumes.some((path) => group.every(({ volumes }) => volumes.includes(path))));
+/** The scheduler keeps the users of a volume together, unless it is about to place their earlier revisions. */
+function staysTogether({ view }: Site, group: readonly Sharer[]): boolean {
+  const services = new Set(group.map(({ proposal }) => proposal.name));
+  if (services.size > 1 && services.values().some((name) => view.listedService(name)?.wanted.hasVolumes)) return false;
+  return group.some((first) => first.volumes.some((path) => group.every(({ volumes }) => volumes.includes(path))));
+}
 
 /** Returns the machines with the labels that a group needs, those with the fewest units first. */
 function listFitting({ view }: Site, group: readonly Sharer[]): MachineId[] {
