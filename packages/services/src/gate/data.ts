@@ -1,8 +1,6 @@
 // The rule: no data is left behind, or gets a second writer.
-import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { wantsReplicas } from "../core/progress.ts";
-import { type Proposal, refusal } from "../core/proposal.ts";
-import { isMigration } from "../core/revisions.ts";
+import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
 import { checkGivenUpVolumes, checkUnpinning } from "../data/core/given-up.ts";
@@ -15,6 +13,7 @@ import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
 import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
 import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
+import { checkHandover } from "./handover.ts";
 import type { NextState } from "./next-state.ts";
 import { pinReverted, pinRolledBack } from "./unnamed.ts";
 
@@ -42,7 +41,10 @@ export function keepDataSafe(next: NextState): void {
     if (givenUpVolumes !== undefined) next.update(name, { givenUpVolumes });
   }
   for (const proposal of consent.isForced ? [] : rolledBack) checkUnpinning(view, proposal, consent);
-  for (const proposal of next.author === "deploy" ? proposals : []) checkHandover(next, proposal, guarded.displaced);
+  for (const proposal of guarded.displaced.length === 0 ? [] : proposals) {
+    const orphans = findRivals(view, proposal).filter(({ name }) => guarded.displaced.includes(name));
+    for (const { name } of orphans) checkHandover(next, name, proposal, "its volume");
+  }
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
@@ -66,30 +68,6 @@ function hasConfirmedReturn({ view, consent }: NextState, { name }: Proposal): b
   const { isForced = false, forgetData = [], orphans = [] } = consent;
   const newer = [name, ...orphans].flatMap((service) => listStoredVolumes(view, service));
   return isForced || newer.some((one) => forgetData.includes(nameVolume(one)) || forgetData.includes(one.path));
-}
-
-/**
- * An orphan stops at once if a service takes its volume. Its heir must therefore not wait for anything that can fail.
- *
- * @throws ServiceError
- */
-function checkHandover(next: NextState, heir: Proposal, displaced: readonly string[]): void {
-  const record = next.get(heir.name);
-  const awaited = describeAwaited(next, record);
-  if (awaited === undefined || !record.mayRevert || displaced.length === 0) return;
-  const orphan = findRivals(next.view, heir).find(({ name, isIdle }) => displaced.includes(name) && !isIdle);
-  if (orphan !== undefined)
-    throw refusal(
-      heir,
-      "",
-      `${orphan.name} must stop to hand over its volume, so nothing would serve until ${awaited} has succeeded. Deploy the rename first and the new version later, or add --no-revert to accept the risk`,
-    );
-}
-
-function describeAwaited(next: NextState, { after, backup }: ServiceRecord): string | undefined {
-  const migration = after.map((name) => next.find(name)).find((one) => one !== undefined && isMigration(one.wanted));
-  if (migration !== undefined) return `the migration ${migration.name}`;
-  return backup?.isPending === true ? "the backup for the new image" : undefined;
 }
 
 /** A service may have got its volumes while it had no replicas. A restore brings its own data. */

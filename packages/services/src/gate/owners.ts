@@ -6,6 +6,7 @@ import { type Proposal, refusal } from "../core/proposal.ts";
 import { listHostRules, listListenerRules } from "../traffic/core/host-rules.ts";
 import { listMoves, nameHost, namePort } from "../traffic/core/moves.ts";
 import { type Claim, claimHost, findClaim, giveUp, listClaims, listContested } from "./claims.ts";
+import { checkHandover } from "./handover.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
 import { finishReplacements, noteMoves, reinstate, undoFailedMoves } from "./moves.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
@@ -20,8 +21,7 @@ export function keepOneOwner(next: NextState): void {
   const proposals = [...next.proposals.values()];
   noteMoves(next);
   for (const { name } of next.listOrphans()) dropUnmetClaims(next, name, proposals);
-  for (const orphan of next.listOrphans())
-    if (proposals.some((proposal) => isInTheWay(next, orphan, proposal))) next.prune(orphan.name);
+  for (const orphan of next.listOrphans()) makeWay(next, orphan, proposals);
   if (next.author !== "deploy") undoFailedMoves(next);
   finishReplacements(next);
 
@@ -56,11 +56,18 @@ function dropUnmetClaims(next: NextState, orphan: string, proposals: readonly Pr
   for (const subject of contested) if (taken.includes(subject)) giveUp(next, orphan, subject, []);
 }
 
-/** Reports whether an orphan has to go before another service can start. */
-const isInTheWay = (next: NextState, orphan: ServiceRecord, proposal: Proposal): boolean =>
-  listContested(next.view, orphan, proposal).some(
-    (subject) => !isReplacing(next.get(proposal.name), orphan.name, subject),
-  );
+/** Destroys an orphan that has to go before another service can start. @throws ServiceError */
+function makeWay(next: NextState, orphan: ServiceRecord, proposals: readonly Proposal[]): void {
+  let isInTheWay = false;
+  for (const proposal of proposals) {
+    const contested = listContested(next.view, orphan, proposal);
+    const subject = contested.find((one) => !isReplacing(next.get(proposal.name), orphan.name, one));
+    if (subject === undefined) continue;
+    checkHandover(next, orphan.name, proposal, subject);
+    isInTheWay = true;
+  }
+  if (isInTheWay) next.prune(orphan.name);
+}
 
 /** Returns what a service begins to ask for. */
 function listGains({ name, before, after }: Difference): { name: string; claim: Claim }[] {

@@ -333,7 +333,7 @@ describe("a volume that has passed to another program", () => {
 
   it.for([false, true])("has one writer after a rollback, with a stop in between: %s", async (isStopped) => {
     const { user, finish, read, rollBack } = await start([store("redis")]);
-    await finish(user.deploy([{ ...store("valkey"), version: 2 }], { isPruning: true }));
+    await finish(user.deploy([{ ...store("valkey"), version: 2 }], { isPruning: true, mayRevert: false }));
     if (isStopped) await finish(user.call("stopProject", {}, PROJECT));
     await rollBack();
     expect([read("redis")?.phase, read("valkey")]).toEqual(["deployed", undefined]);

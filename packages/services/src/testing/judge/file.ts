@@ -99,7 +99,7 @@ export function toDefinition(service: Service): Definition {
   const definition = defineService({
     name,
     version,
-    image: `${name}:${version}`,
+    image: `${keys.image?.[0] ?? name}:${version}`,
     behaviour: chooseBehaviour(service),
     isJob: isJob(service) ? true : undefined,
     after: keys.after,

@@ -42,6 +42,8 @@ const KEYS = [
   // The process exits at once, or never listens.
   "fails",
   "unready",
+  // The name of its image. Default: that of the service.
+  "image",
   // The job runs for some minutes.
   "slow",
   // `limit` stands for any setting that changes without a new revision.

@@ -35,7 +35,8 @@ export function writeRenames(seed: number, rng: Prng): Command[] {
     ]);
     // An unnamed volume cannot follow its service to a new name, so the cluster refuses that.
     if (service === renamed && isNamed) name = `db${version}`;
-    lines.push(`deploy --no-block --prune ${service}`, `wait ${rng.below(20_000)}ms`, `undrain ${machine}`);
+    const flags = service === renamed ? "--no-revert" : "";
+    lines.push(`deploy --no-block --prune ${flags} ${service}`, `wait ${rng.below(20_000)}ms`, `undrain ${machine}`);
   }
   lines.push("wait", `deploy --prune ${name} v99 replicas=1 ${layout}`);
   return lines.map(parseCommand);
