@@ -108,8 +108,11 @@ export function explainMisfit(
   // A pruned service is missing from the latest release.
   const latest = releases.findLast(({ services }) => Object.hasOwn(services, service.name));
   const needed = [own.at(-1), latest].flatMap((release) => listMigrations(view, release, service.name));
+  // A release also lists the services that it has left alone, which proves nothing about code that has never run.
+  const isProof = (release: ReleaseRecord, migration: ServiceRecord) =>
+    hasRun(service, code) || hasDeployed(release, service) || hasDeployed(release, migration);
   const fits = (migration: ServiceRecord) =>
-    witnesses.some((one) => hasPresentForm(releases, one, migration, findSpec));
+    witnesses.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
   const misfit = needed.find((migration) => !fits(migration));
   return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
 }
@@ -120,19 +123,20 @@ export function explainMisfit(
  * @throws ServiceError if the code that has last run does not fit the data either
  */
 export function chooseOneOffSpec(view: ServiceView, service: ServiceRecord): Spec {
-  const { name, wanted, after } = service;
+  const { name, wanted } = service;
   const running = findRunningSpec(service);
   const explain = ({ revision }: Spec) =>
     revision === running?.revision && wantsReplicas(service) ? undefined : explainMisfit(view, service, revision);
-  const awaited = after.map((other) => view.listedService(other)).filter((other) => other !== undefined);
-  const migration = awaited.find((other) => other.phase !== "deployed" && isMigration(other.wanted));
-  const reason = explain(wanted) ?? (migration && `it still waits for ${migration.name}`);
+  const reason = explain(wanted);
   if (reason === undefined) return wanted;
   if (running !== undefined && explain(running) === undefined) return running;
   throw new ServiceError(
     `${name} may not understand the data, because ${reason}. Deploy the project until its migration succeeds, or run the command in the migration's service`,
   );
 }
+
+const hasDeployed = ({ number }: ReleaseRecord, { wanted, history }: ServiceRecord): boolean =>
+  wanted.release === number || history.some(({ release }) => release === number);
 
 const readCode = (release: ReleaseRecord, service: ServiceRecord): string | undefined =>
   findReleasedCode(service, readOwn(release.services, service.name));
