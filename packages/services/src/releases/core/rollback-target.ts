@@ -2,7 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Revisions } from "@keelson/service-records/schemas";
 import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from "@keelson/service-records/schemas";
-import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { findHash, listDeployments, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listNeeded } from "../../core/graph.ts";
 import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
 import { wantsReplicas } from "../../core/progress.ts";
@@ -305,8 +305,13 @@ export class RollbackTargets {
       const release = this.#releases.find((one) => one.number === number);
       return format(readOwn(release?.services ?? {}, name)) === format(state);
     };
+    // The user has lifted those lists by deploying the same state once more.
+    const deployments = listDeployments(this.#view, this.#project).filter(
+      ({ phase, services, release }) => phase === "deployed" && Object.hasOwn(services, name) && isOfState(release),
+    );
+    const isInForce = (number: number) => isOfState(number) && deployments.every(({ release }) => release <= number);
     const kept = history.findLast(
-      ({ keptLists }) => keptLists !== undefined && isOfState(keptLists.release),
+      ({ keptLists }) => keptLists !== undefined && isInForce(keptLists.release),
     )?.keptLists;
     if (kept === undefined || state.settings === undefined) return state.settings;
     const { hosts, logins, withoutLogin, allowedClients } = kept;
