@@ -80,6 +80,10 @@ export class HostCheck implements Check {
     const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
     this.#invite(combineRules(command.file, before));
     this.#invite(combineRules(command.file, before, doomed));
+    // A service above may have kept the lists of a destroyed one at a path, which the file now takes.
+    const own = command.file.flatMap(listRules);
+    const isTaken = (rule: HostRule) => own.some(({ host, prefix }) => host === rule.host && prefix === rule.prefix);
+    this.#invite([...own, ...combineRules([], before, names).filter((rule) => !isTaken(rule))]);
     // A path that still has its own users already inherits the new addresses, and the other way round.
     for (const service of command.file) this.#invite(combineRules([service], before).filter(hasList));
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.

@@ -87,6 +87,8 @@ export class OutcomeCheck implements Check {
     const others = [...before.services].filter(([name]) => !names.includes(name) && !doomed.includes(name));
     // A paused service still has the hosts of two files.
     if (!others.every(([, status]) => isSettled(status))) return false;
+    // An orphan in the middle of a move may have to stop first, which needs --no-revert.
+    if (doomed.some((name) => before.services.get(name)?.phase === "paused")) return false;
     const claims = [...file.flatMap(listClaims), ...others.flatMap(([, status]) => listEndpoints(status))];
     if (new Set(claims).size < claims.length) return false;
     if (doomed.some((name) => this.#model.listFiles(name).some(hasData))) return false;
