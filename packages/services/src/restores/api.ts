@@ -26,6 +26,7 @@ import { formatName, readVolumes } from "../backups/core/usage.ts";
 import { decide } from "../backups/keys.ts";
 import { readSituation } from "../backups/situation.ts";
 import { readReleaseFiles } from "./controller.ts";
+import { checkCordons } from "./core/offline.ts";
 import { isProjectName, orderProjectRestore } from "./core/orders.ts";
 import { checkRelease } from "./core/release.ts";
 import { findProjectOfCopy, orderProjectUndo } from "./core/undo.ts";
@@ -37,6 +38,7 @@ async function check(parts: Parts, order: Order, { isForced }: { isForced?: bool
   const { view } = parts;
   requireFeature(view, "restorePoints");
   const restore = order(readSituation(parts), new Transaction(view));
+  if (isForced !== true) checkCordons(view, restore);
   const files = await readReleaseFiles(parts, restore);
   const kept = checkRelease(readSituation(parts), restore, files, isForced);
   const [servers, retained] = [listImageServers(view), listRetainedImages(view)];

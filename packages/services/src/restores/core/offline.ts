@@ -1,8 +1,13 @@
 // The restore of a project must end even if a machine is lost after it has got its new data.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { type ProjectRestore, parseReplicaUnit, type VolumeRecord } from "@keelson/service-records/schemas";
-import { listUsers } from "../../backups/core/usage.ts";
+import {
+  type ProjectRestore,
+  parseReplicaUnit,
+  ServiceError,
+  type VolumeRecord,
+} from "@keelson/service-records/schemas";
+import { formatName, listUsers, readVolumes } from "../../backups/core/usage.ts";
 
 /** A service that cannot start, and the name of the machine that has its data. */
 export interface Absence {
@@ -27,3 +32,16 @@ export function findAbsence(view: ServiceView, restore: ProjectRestore, services
 
 export const describeAbsence = ({ service, machine }: Absence): string =>
   `${machine} is offline, so ${service} cannot start until it is back. If ${machine} is lost, make sure that it is switched off, and repeat the restore with --machine MACHINE --force`;
+
+/** A restore stops all services, and a cordoned machine would not take its replicas back. @throws ServiceError */
+export function checkCordons(view: ServiceView, { project, choices }: ProjectRestore): void {
+  const ids = choices.map(({ volume }) => volume);
+  for (const volume of readVolumes(view, ids)) {
+    const isCordoned = Object.keys(view.fleet.cordonsOf(volume.machineId)).length > 0;
+    if (!isCordoned || isOnOfflineMachine(view, volume) || listUsers(view, volume).length === 0) continue;
+    const machine = view.nameOf(volume.machineId);
+    throw new ServiceError(
+      `${formatName(volume)} is on ${machine}, which is cordoned, so ${project} would not start again. First run fleetctl uncordon ${machine}, or add --force`,
+    );
+  }
+}
