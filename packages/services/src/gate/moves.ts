@@ -16,7 +16,7 @@ import { type Proposal, refusal } from "../core/proposal.ts";
 import { exceeds } from "../traffic/core/access/access-lists.ts";
 import { hasOldReplicas, listHostRules, readWays } from "../traffic/core/host-rules.ts";
 import { buildRules, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
-import { canServe, isAskedFor, listMoves, listOpenMoves, namePort } from "../traffic/core/moves.ts";
+import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
 import { addYielded, amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
 import { guardPlace, isHttpPort, readExposure } from "./exposure.ts";
@@ -187,19 +187,11 @@ function checkPublished(next: NextState, receiver: Proposal): void {
   const { wanted, good } = next.get(receiver.name);
   const own = listPorts(receiver.name, good);
   const gained = listPorts(receiver.name, wanted).filter((port) => !own.includes(port));
-  const listListening = (spec: Spec | undefined) => spec?.settings.listeners.map(namePort) ?? [];
+  if (gained.length === 0) return;
   const orphans = next.listOrphans();
-  for (const giver of gained.length === 0 ? orphans : next.list().filter(isLive)) {
-    const published = listPorts(giver.name, giver.good);
-    const kept = listPorts(giver.name, giver.wanted);
-    // An orphan is destroyed at once, also if its port changes between `Listen=` and a published one.
-    const ofOrphan = [
-      ...published.filter((one) => gained.includes(one) || listListening(wanted).includes(one)),
-      ...listListening(giver.good).filter((one) => gained.includes(one)),
-    ];
-    const [port] = orphans.includes(giver)
-      ? ofOrphan
-      : published.filter((one) => gained.includes(one) && !kept.includes(one));
+  for (const giver of next.list().filter(isLive)) {
+    const kept = orphans.includes(giver) ? [] : listPorts(giver.name, giver.wanted);
+    const port = listPorts(giver.name, giver.good).find((one) => gained.includes(one) && !kept.includes(one));
     if (port === undefined) continue;
     const reason = "only one service can publish it. Try the new service on another port first, and then";
     requireNoRevert(next, receiver, giver.name, port, reason);
