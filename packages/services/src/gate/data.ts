@@ -8,7 +8,7 @@ import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
 import { checkMachine } from "../data/core/machine.ts";
-import { applyPins } from "../data/core/pins.ts";
+import { applyPins, type PinChange } from "../data/core/pins.ts";
 import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
 import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
@@ -21,46 +21,69 @@ import { pinReverted, pinRolledBack } from "./unnamed.ts";
 export function keepDataSafe(next: NextState): void {
   const { view, consent } = next;
   const proposals = [...next.proposals.values()];
-  const rolledBack = proposals.filter(({ name }) => {
-    const { isRolledBack, wanted } = next.get(name);
-    return isRolledBack === true && wanted.release !== view.listedService(name)?.wanted.release;
-  });
-  for (const proposal of proposals) {
-    const isRollback = rolledBack.includes(proposal);
-    if (isRollback || next.author === "deploy" || isStarting(next, proposal.name))
-      checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
-    if ((isRollback || next.author === "deploy") && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
-  }
-  for (const proposal of proposals) checkDatabaseReplicas(proposal);
+  for (const proposal of proposals) checkVolumes(next, proposal);
   const guarded = guardData(view, proposals, consent);
-  for (const proposal of rolledBack)
-    if (!hasConfirmedReturn(next, proposal)) checkGivenUpVolumes(view, proposal, consent);
-  const regained = rolledBack.flatMap((one) => pinRolledBack(next, one, hasConfirmedReturn(next, one)));
+  const rolledBack = proposals.filter(({ name }) => isRollingBack(next, name));
+  const regained = rolledBack.flatMap((proposal) => returnToVolumes(next, proposal));
   for (const { name } of proposals) {
     const givenUpVolumes = noteGivenUp(view, next.get(name), guarded.pins, consent.forgetData ?? []);
     if (givenUpVolumes !== undefined) next.update(name, { givenUpVolumes });
   }
-  for (const proposal of consent.isForced ? [] : rolledBack) checkUnpinning(view, proposal, consent);
-  for (const proposal of guarded.displaced.length === 0 ? [] : proposals) {
-    const orphans = findRivals(view, proposal).filter(({ name }) => guarded.displaced.includes(name));
-    for (const { name } of orphans) checkHandover(next, name, proposal, "its volume");
-  }
-  for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
+  displaceOrphans(next, guarded.displaced);
+  writePins(next, [...guarded.pins, ...regained, ...pinReverted(next)]);
+}
 
+function isRollingBack(next: NextState, name: string): boolean {
+  const { isRolledBack, wanted } = next.get(name);
+  return isRolledBack === true && wanted.release !== next.view.listedService(name)?.wanted.release;
+}
+
+/** Checks the volumes of one service by itself. @throws ServiceError */
+function checkVolumes(next: NextState, proposal: Proposal): void {
+  const { view, consent } = next;
+  const isRollback = isRollingBack(next, proposal.name);
+  const hasNewFile = isRollback || next.author === "deploy";
+  if (hasNewFile || isStarting(next, proposal.name))
+    checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
+  if (hasNewFile && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
+  checkDatabaseReplicas(proposal);
+}
+
+/** Returns the pins that a rollback needs for the volumes of its code. @throws ServiceError */
+function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
+  const { view, consent } = next;
+  const isConfirmed = hasConfirmedReturn(next, proposal);
+  if (!isConfirmed) checkGivenUpVolumes(view, proposal, consent);
+  if (consent.isForced !== true) checkUnpinning(view, proposal, consent);
+  return pinRolledBack(next, proposal, isConfirmed);
+}
+
+/** Destroys the orphans whose volumes other services take. @throws ServiceError */
+function displaceOrphans(next: NextState, displaced: readonly string[]): void {
+  if (displaced.length === 0) return;
+  for (const heir of next.proposals.values()) {
+    const orphans = findRivals(next.view, heir).filter(({ name }) => displaced.includes(name));
+    for (const { name } of orphans) checkHandover(next, name, heir, "its volume");
+  }
+  for (const name of new Set(displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
+}
+
+/** Writes some pins, and those that the changed services need besides. @throws ServiceError */
+function writePins(next: NextState, given: readonly PinChange[]): void {
+  const { view, consent } = next;
+  const proposals = [...next.proposals.values()];
   const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
-  const pins = [
-    ...guarded.pins,
-    ...regained,
-    ...pinReverted(next),
-    ...pinHomes(view, changes),
-    ...pinAdopted(view, changes),
-  ];
+  const pins = [...given, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
   // A service that takes over a plain unit gets that unit's pin.
   const placed = proposals.filter(({ name }) => next.get(name).takeover.length === 0);
-  const deployed = (consent.together ?? proposals).map(({ name }) => name);
-  const site = { view, pins: applyPins(view, pins), proposals: placed, deployed, forgetData: consent.forgetData ?? [] };
-  const updates = [...pins, ...pinSharers(site), ...noteFormerUsers(view, changes)];
-  for (const { condition, write } of updates) next.add({ conditions: [condition], writes: [write] });
+  const { together = proposals, forgetData = [] } = consent;
+  const deployed = together.map(({ name }) => name);
+  const ofSharers =
+    placed.length === 0
+      ? []
+      : pinSharers({ view, pins: applyPins(view, pins), proposals: placed, deployed, forgetData });
+  for (const { condition, write } of [...pins, ...ofSharers, ...noteFormerUsers(view, changes)])
+    next.add({ conditions: [condition], writes: [write] });
 }
 
 /** A user who gives up a service's newer volume, or that of its successor, has confirmed its return to the older one. */

@@ -6,7 +6,7 @@ import { replicaUnit } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
 import { readMachineMetadata, refusal } from "../../core/proposal.ts";
 import { changePin, type Pin, type PinChange } from "./pins.ts";
-import { type Anchor, groupSharers, listAnchors, listSharers, type Sharer, type Site } from "./sharing.ts";
+import { type Anchor, groupSharers, listAnchors, listSharers, nameSharer, type Sharer, type Site } from "./sharing.ts";
 import { isData, nameVolume } from "./volumes.ts";
 
 /** Pins the replicas that gain a volume. @throws ServiceError if no machine has all the volumes of a group */
@@ -130,10 +130,10 @@ function describeRemedy({ view }: Site, { sharer }: Anchor, other: Anchor | unde
   const general = "Bring them together (see: fleetctl move --help)";
   const [target] = other?.machines ?? [];
   if (other === undefined || target === undefined) return general;
-  if (sharer.requirements.machineId === undefined)
-    return view.fleet.pin(sharer.unit) === undefined
-      ? general
-      : `First run fleetctl move ${sharer.proposal.settings.replicas > 1 ? sharer.unit : sharer.proposal.name} ${view.nameOf(target)}`;
-  if (other.sharer !== sharer || other.volume === undefined) return general;
-  return `${general}. To give it an empty volume of its own, add --forget-data ${quoteShellWord(other.volume)}`;
+  const namesMachine = sharer.requirements.machineId !== undefined;
+  if (!namesMachine && view.fleet.pin(sharer.unit) !== undefined)
+    return `First run fleetctl move ${nameSharer(sharer)} ${view.nameOf(target)}`;
+  if (namesMachine && other.sharer === sharer && other.volume !== undefined)
+    return `${general}. To give it an empty volume of its own, add --forget-data ${quoteShellWord(other.volume)}`;
+  return general;
 }

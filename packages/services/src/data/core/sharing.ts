@@ -40,6 +40,9 @@ export interface Anchor {
   readonly hasData: boolean;
 }
 
+export const nameSharer = ({ unit, proposal }: Sharer): string =>
+  proposal.settings.replicas > 1 ? unit : proposal.name;
+
 export function listSharers({ view, pins, proposals }: Site): Sharer[] {
   const withVolumes = proposals.filter((one) => !one.runtime.isGlobal && requirementsOf(one).volumes !== undefined);
   if (withVolumes.length === 0) return [];
@@ -138,8 +141,7 @@ function findPinAnchor({ view, pins }: Site, sharer: Sharer): Anchor | undefined
     unnamedVolumeTarget(path) !== undefined || sharer.volumes.some((one) => overlap(one, path));
   const hasData = pin.volumes.some(isUsed);
   if (!hasData && view.fleet.machine(pin.machineId) === undefined) return undefined;
-  const { name, settings } = sharer.proposal;
-  const fact = `${settings.replicas > 1 ? sharer.unit : name} has its volumes on ${view.nameOf(pin.machineId)}`;
+  const fact = `${nameSharer(sharer)} has its volumes on ${view.nameOf(pin.machineId)}`;
   return { sharer, machines: [pin.machineId], fact, hasData };
 }
 
