@@ -29,6 +29,7 @@ import { keepFileSecrets } from "./file-secrets.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
 import { describeMigratedSince } from "./unsaved-data.ts";
+import { explainUnusedVolume } from "./unused-volumes.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
 const BATCH_MAX = 15;
@@ -139,6 +140,8 @@ export function checkRelease(
   isForced = false,
 ): string[] {
   const { view } = situation;
+  const unused = explainUnusedVolume(view, restore, files.saved);
+  if (unused !== undefined && !isForced) throw new ServiceError(unused);
   const { records, places, stranded, adapted } = rehearse(situation, restore, files);
   const loss = `no service would answer at ${places.join(", ")}`;
   if (stranded !== undefined && !isForced)
@@ -175,7 +178,7 @@ export function checkRelease(
     ...records.flatMap(describeAmendments),
     ...lostHosts,
     ...lostPorts,
-    ...[endedPage, ofRedirect].filter((text) => text !== undefined),
+    ...[unused, endedPage, ofRedirect].filter((text) => text !== undefined),
     ...ofReturning,
     ...migrated,
     ...endedLogs,
