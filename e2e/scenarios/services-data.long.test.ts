@@ -111,7 +111,8 @@ describe.skipIf(reason !== undefined)("services with data on three machines", { 
       ).toMatch(/^1: .*--forget-data shop\d+_data/s);
       await site.sh("sed -i -E 's/^( +)db:/\\1postgres:/; s/(HOST[:=] ?)db/\\1postgres/' compose.yaml");
       expect(await cluster.failure("fleetctl deploy .")).toMatch(/^1: .*add --prune/s);
-      await site.sh("fleetctl deploy --prune .");
+      expect(await cluster.failure("fleetctl deploy --prune .")).toMatch(/^1: .*cannot reach db.*--no-revert/s);
+      await site.sh("fleetctl deploy --prune --no-revert .");
       await drainCollectAndRollBack(`shop${major}-postgres`);
     });
   });
