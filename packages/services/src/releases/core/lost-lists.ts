@@ -1,11 +1,11 @@
-// Earlier code may have relied on a list of the service above it. A rollback brings that list back even without that service.
-import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule } from "@keelson/proxy/core";
+// Earlier code may have relied on a list of the service above it. A rollback or a restore brings that list back even without that service.
+import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ForeignGuard, Settings } from "@keelson/service-records/schemas";
-import { readOwn } from "../../core/catalog.ts";
+import type { ForeignGuard, SavedService, Settings } from "@keelson/service-records/schemas";
+import { listDeployments, readOwn } from "../../core/catalog.ts";
 import { listMembers, type PastRelease } from "../../core/history.ts";
 import type { Proposal } from "../../core/proposal.ts";
-import { markCopies } from "../../gate/amendments.ts";
+import { markCopies, mergeCopies } from "../../gate/amendments.ts";
 import { guardPlace } from "../../gate/exposure.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { buildRules, listWantedRules } from "../../traffic/core/host-settings.ts";
@@ -31,23 +31,31 @@ export function addLostLists(
   const release = releases.find((one) => one.number === number);
   // Rollbacks and restores have a cause.
   const deploys = releases.filter((one) => one.number <= number && one.cause === undefined);
-  const isReturning = (name: string) => services.some((one) => one.name === name);
-  const present = listWantedRules(view.listedServices());
-  const isLost = ({ service }: HostRule, kind: AccessKind) =>
-    !isReturning(service) && !present.some((rule) => rule.service === service && rule[kind] !== undefined);
   const ofProject = Object.entries(release?.services ?? {}).flatMap(([name, { settings }]) =>
     settings === undefined ? [] : buildRules(name, settings),
   );
   const following = releases.find((one) => one.number > number);
   const earlier = [...ofProject, ...(following?.deployment?.inherited ?? [])];
   return services.map((proposal) => {
-    const others = earlier.filter(({ service }) => service !== proposal.name);
-    const rules = [...buildRules(proposal.name, proposal.settings), ...others];
-    const settings = copyLists(proposal.settings, rules, isLost);
+    const settings = copyLists(view, proposal, services, earlier);
     const source = deploys.findLast(({ deployment }) => Object.hasOwn(deployment?.services ?? {}, proposal.name));
     const asked = readOwn(source?.services ?? {}, proposal.name)?.settings ?? proposal.settings;
     return { ...proposal, settings, amendments: markCopies(settings, listCopies(asked, settings)) };
   });
+}
+
+/** Does the same for one of the saved services of a restore point, whose release has some number. */
+export function restoreLostLists(
+  view: ServiceView,
+  service: SavedService,
+  all: readonly SavedService[],
+  number: number,
+): Pick<Proposal, "settings" | "amendments"> {
+  const following = listDeployments(view, service.runtime.project).find(({ release }) => release > number);
+  const ofProject = all.flatMap(({ name, settings }) => buildRules(name, settings));
+  const settings = copyLists(view, service, all, [...ofProject, ...(following?.inherited ?? [])]);
+  const copied = mergeCopies(service.copied, listCopies(service.settings, settings));
+  return { settings, amendments: markCopies(settings, copied) };
 }
 
 /** Returns the lists that a service has only as copies of inherited ones. A later restriction above must narrow them. */
@@ -61,16 +69,25 @@ function listCopies(asked: Settings, settings: Settings) {
   });
 }
 
+type Named = Pick<Proposal, "name">;
+
+/** `earlier` has the rules of that time. `returning` are the services that get their earlier settings back. */
 function copyLists(
-  settings: Settings,
-  rules: readonly HostRule[],
-  isLost: (guard: HostRule, kind: AccessKind) => boolean,
+  view: ServiceView,
+  { name, settings }: Pick<Proposal, "name" | "settings">,
+  returning: readonly Named[],
+  earlier: readonly HostRule[],
 ): Settings {
+  const rules = [...buildRules(name, settings), ...earlier.filter(({ service }) => service !== name)];
+  const present = listWantedRules(view.listedServices());
   let { logins, allowedClients } = settings;
   for (const scope of settings.hosts) {
+    const places = present.filter(({ service, prefix }) => service === name && prefix === scope.prefix);
     const findLost = (kind: AccessKind) => {
       const guard = findGuard(rules, scope, kind);
-      return guard !== undefined && isLost(guard, kind) ? guard : undefined;
+      if (guard === undefined || guard.service === name) return undefined;
+      const isReturning = returning.some((one) => one.name === guard.service);
+      return stillGuards(present, { guard: guard.service, kind, isReturning }, places) ? undefined : guard;
     };
     const users = findLost("logins")?.logins?.map((login) => ({ ...login, scope }));
     if (users !== undefined) logins = [...(logins ?? []), ...users];
@@ -78,4 +95,17 @@ function copyLists(
     if (networks !== undefined) allowedClients = [...(allowedClients ?? []), ...networks];
   }
   return { ...settings, logins, allowedClients };
+}
+
+/** Reports whether some of today's places will still inherit a list from the service that has provided it. */
+function stillGuards(
+  present: readonly HostRule[],
+  { guard, kind, isReturning }: { readonly guard: string; readonly kind: AccessKind; readonly isReturning: boolean },
+  places: readonly HostRule[],
+): boolean {
+  const own = present.filter(({ service }) => service === guard);
+  const isGuarded = (place: HostRule) => findGuard(present, place, kind) !== undefined;
+  if (!isReturning) return own.some((rule) => rule[kind] !== undefined) && places.every(isGuarded);
+  // It gets its lists back on the hosts that it has today, or had before it was pruned.
+  return own.length === 0 || places.every((place) => isGuarded(place) || listEnclosing(own, place).length > 0);
 }

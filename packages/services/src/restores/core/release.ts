@@ -16,9 +16,10 @@ import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
-import { describeAmendments, markCopies } from "../../gate/amendments.ts";
+import { describeAmendments } from "../../gate/amendments.ts";
 import { explainEndedPage } from "../../gate/maintenance.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
+import { restoreLostLists } from "../../releases/core/lost-lists.ts";
 import { explainBrokenRedirect } from "../../releases/core/redirects.ts";
 import { listRevealing, listUncovered, withoutPlaces } from "../../releases/core/revealed-pages.ts";
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
@@ -70,12 +71,8 @@ function propose(
   const order = { after, afterStart: after, reliesOnRestarts: true };
   const origin = keptServices.includes(name) ? draftRelease(view, project).release : view.get("saved", release);
   const code = findSavedCode(view, name, readOwn(origin?.services ?? {}, name)?.hash);
-  const amendments = markCopies(service.settings, service.copied);
-  return keepPlace(
-    view,
-    { ...service, image, runtime: { ...runtime, secrets, files }, code, amendments, ...order },
-    all,
-  );
+  const lists = restoreLostLists(view, service, all, origin?.number ?? 0);
+  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets, files }, code, ...lists, ...order }, all);
 }
 
 /** Returns the id under which the history of a service knows the saved code, if it still does. */
