@@ -16,7 +16,7 @@ import { isPartOf } from "../../core/catalog.ts";
 import { listPrerequisites } from "../../core/dependencies.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
-import { isMigration } from "../../core/revisions.ts";
+import { hasRun, isMigration } from "../../core/revisions.ts";
 import { mergeCopies, NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { guardPlace, recallExposure } from "../../gate/exposure.ts";
@@ -106,7 +106,9 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
     return keepLastHosts(view, keepLastReplicas(view, earlier, peers), peers);
   // The hosts that an unfinished or untried deploy adds or removes are not today's yet.
   const { wanted, good = wanted } = service;
-  const lastRun = findPutAside(view, service);
+  // If the earlier code is untried as well, it has no claim to the hosts of what has last run.
+  const isUntried = earlier.code !== undefined && !hasRun(service, earlier.code);
+  const lastRun = isUntried ? undefined : findPutAside(view, service);
   const { settings: present, amendments } = lastRun ?? (good.release === wanted.release ? wanted : good);
   const others = listHostRules(view.listedServices()).filter((rule) => rule.service !== name);
   const backup = chooseBackup(earlier.settings.backup, present.backup);
