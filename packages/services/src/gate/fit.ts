@@ -106,8 +106,12 @@ export function explainMisfit(
   const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
   const witnesses = [...own, ...following];
   // A pruned service is missing from the latest release.
-  const latest = releases.findLast(({ services }) => Object.hasOwn(services, service.name));
-  const needed = [own.at(-1), latest].flatMap((release) => listMigrations(view, release, service.name));
+  const listing = releases.filter(({ services }) => Object.hasOwn(services, service.name));
+  // A rollback or a restore, which has a cause, brings back the earlier dependencies.
+  const deployed = listing.findLast(({ cause }) => cause === undefined);
+  const needed = [own.at(-1), listing.at(-1), deployed].flatMap((release) =>
+    listMigrations(view, release, service.name),
+  );
   // A release also lists the services that it has left alone, which proves nothing about code that has never run.
   const isProof = (release: ReleaseRecord, migration: ServiceRecord) =>
     hasRun(service, code) || hasDeployed(release, service) || hasDeployed(release, migration);
