@@ -104,3 +104,8 @@ it("waits for a deploy that is about to choose the machine of a volume", () => {
   cluster.deploy(define("app", "uploads"));
   expect(() => cluster.deploy(define("worker", "uploads", on("m2")))).toThrow("app is about to create the volume");
 });
+
+it("does not send a replica back to an offline machine that it has left with AtMostOnce=", () => {
+  const cluster = new TestCluster().run(propose({ replicas: 1 }), "m1").pin("web@1.service", ["/var/lib/state"], "m2");
+  expect(() => cluster.loseMachine("m2").deploy(define("web", "state"))).toThrow("web would stop and wait for m2");
+});

@@ -12,6 +12,11 @@ import { isData, nameVolume } from "./volumes.ts";
 /** Pins the replicas that gain a volume. @throws ServiceError if no machine has all the volumes of a group */
 export function pinSharers(site: Site): PinChange[] {
   const sharers = listSharers(site);
+  // The pin of a host directory outlasts `AtMostOnce=`, with which its replica may have moved.
+  for (const sharer of sharers) {
+    const home = sharer.gained.length === 0 ? site.pins.get(sharer.unit)?.machineId : undefined;
+    if (home !== undefined) checkReachable(site, sharer, home);
+  }
   if (sharers.every(({ gained }) => gained.length === 0)) return [];
   const changes: PinChange[] = [];
   for (const group of groupSharers(site, sharers)) {
@@ -40,17 +45,17 @@ function findMachine(site: Site, group: readonly Sharer[]): MachineId | undefine
   return common.length === 1 ? common[0] : chooseMachine(site, group, common);
 }
 
-/** A running replica stops before it goes to its new volume, and that cannot be reverted. @throws ServiceError */
-function checkReachable({ view }: Site, { unit, proposal, gained }: Sharer, machineId: MachineId): void {
+/** A running replica stops before it goes to its volumes, and that cannot be reverted. @throws ServiceError */
+function checkReachable({ view }: Site, { unit, proposal }: Sharer, machineId: MachineId): void {
   const present = view.fleet.unit(unit)?.target;
-  if (present === undefined || present === machineId || gained.length === 0) return;
+  if (present === undefined || present === machineId) return;
   if (view.fleet.machine(present) === undefined) return;
   const isOffline = view.fleet.machine(machineId) === undefined;
   if (isOffline || Object.keys(view.fleet.cordonsOf(machineId)).length > 0)
     throw refusal(
       proposal,
       "",
-      `${proposal.name} would stop and wait for ${view.nameOf(machineId)}, which has its new volumes but is ${isOffline ? "offline" : "cordoned"}. Deploy it when that machine is back`,
+      `${proposal.name} would stop and wait for ${view.nameOf(machineId)}, which has its volumes but is ${isOffline ? "offline" : "cordoned"}. Deploy it when that machine is back`,
     );
 }
 
