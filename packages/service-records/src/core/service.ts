@@ -86,6 +86,8 @@ export const Spec = z.object({
   hasVolumes: z.boolean(),
   /** The local volumes to which its first replica writes. Missing if there are none, and in version 0.6.0. */
   writes: z.array(z.string()).optional(),
+  /** Set if a second replica would corrupt its database. Missing in version 0.6.0. */
+  isSingleWriter: z.literal(true).optional(),
   /** Set for a Compose service whose file has a health check. */
   hasHealthCheck: z.literal(true).optional(),
   reserve: z.object({ memoryBytes: z.number(), cpuMillis: z.number() }).optional(),

@@ -1,4 +1,5 @@
 // The rule: no data is left behind, or gets a second writer.
+import type { Spec } from "@keelson/service-records/schemas";
 import { wantsReplicas } from "../core/progress.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
@@ -13,6 +14,7 @@ import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
 import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
 import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
+import { amendBoth } from "./amendments.ts";
 import { checkHandover } from "./handover.ts";
 import type { NextState } from "./next-state.ts";
 import { pinReverted, pinRolledBack } from "./unnamed.ts";
@@ -29,6 +31,7 @@ export function keepDataSafe(next: NextState): void {
     const givenUpVolumes = noteGivenUp(view, next.get(name), guarded.pins, consent.forgetData ?? []);
     if (givenUpVolumes !== undefined) next.update(name, { givenUpVolumes });
   }
+  keepSingleWriters(next);
   displaceOrphans(next, guarded.displaced);
   writePins(next, [...guarded.pins, ...regained, ...pinReverted(next)]);
 }
@@ -56,6 +59,13 @@ function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
   if (!isConfirmed) checkGivenUpVolumes(view, proposal, consent);
   if (consent.isForced !== true) checkUnpinning(view, proposal, consent);
   return pinRolledBack(next, proposal, isConfirmed);
+}
+
+/** A revert keeps the present number of replicas, which the user may have chosen for code with other volumes. */
+function keepSingleWriters(next: NextState): void {
+  const limit = (spec: Spec): Spec =>
+    spec.isSingleWriter && spec.settings.replicas > 1 ? { ...spec, settings: { ...spec.settings, replicas: 1 } } : spec;
+  for (const { after } of next.listDifferences()) if (after !== undefined) next.put(amendBoth(after, limit));
 }
 
 /** Destroys the orphans whose volumes other services take. @throws ServiceError */

@@ -37,25 +37,30 @@ export function listLocalWrites(proposal: Proposal): string[] {
 }
 
 /**
- * Refuses a second replica of PostgreSQL on one volume. Its lock file does not work between containers, so both servers
- * would start, and would corrupt the database.
- *
- * @throws ServiceError
+ * Returns the volume on which all replicas of a service would run PostgreSQL. Its lock file does not work between
+ * containers, so a second server would start, and would corrupt the database.
  */
-export function checkDatabaseReplicas(proposal: Proposal): void {
-  const { name, options, runtime, settings, dataDirectory } = proposal;
-  if (dataDirectory === undefined || settings.replicas < 2 || runtime.isJob || runtime.isGlobal) return;
+export function findSharedDatabase(proposal: Proposal): string | undefined {
+  const { name, options, runtime, dataDirectory } = proposal;
+  if (dataDirectory === undefined || runtime.isJob || runtime.isGlobal) return undefined;
   // Replicas that keep away from each other each have their own machine's volume.
-  if (requirementsOf(proposal).conflicts.some((glob) => globMatches(glob, replicaUnit(name, 2)))) return;
+  if (requirementsOf(proposal).conflicts.some((glob) => globMatches(glob, replicaUnit(name, 2)))) return undefined;
   const unit = replicaUnit(name, 1);
   const ofSecond = listWritten(options, replicaUnit(name, 2)).map(({ path }) => path);
   const mounts = listWritten(options, unit).filter(({ target }) => target && isWithin(dataDirectory, target));
   const shared = mounts.find(({ path }) => ofSecond.includes(path));
-  if (shared !== undefined)
+  return shared && nameVolume({ unit, path: shared.path });
+}
+
+/** @throws ServiceError */
+export function checkDatabaseReplicas(proposal: Proposal): void {
+  const { replicas } = proposal.settings;
+  const volume = replicas > 1 ? findSharedDatabase(proposal) : undefined;
+  if (volume !== undefined)
     throw refusal(
       proposal,
       "",
-      `${settings.replicas} replicas would corrupt the database in the volume ${nameVolume({ unit, path: shared.path })}, because each would run PostgreSQL on it. Keep one replica, or give each its own volume`,
+      `${replicas} replicas would corrupt the database in the volume ${volume}, because each would run PostgreSQL on it. Keep one replica, or give each its own volume`,
     );
 }
 

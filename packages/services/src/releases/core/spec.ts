@@ -5,7 +5,7 @@ import { FLEET_SECTION, hashOptions } from "@keelson/unit";
 import { type Proposal, readMachineMetadata, requirementsOf } from "../../core/proposal.ts";
 import { listPublished } from "../../core/published-ports.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
-import { listLocalWrites } from "../../data/core/writers.ts";
+import { findSharedDatabase, listLocalWrites } from "../../data/core/writers.ts";
 
 type UnitFile = Pick<Proposal, "options"> & { readonly runtime?: Runtime };
 
@@ -30,6 +30,7 @@ export function specOf(proposal: Proposal, revision: number): Spec {
     settings,
     hasVolumes: volumes !== undefined,
     writes: writes.length === 0 ? undefined : writes,
+    isSingleWriter: findSharedDatabase(proposal) !== undefined || undefined,
     hasHealthCheck: (runtime.compose !== undefined && isChecked) || undefined,
     reserve,
     noSurge: whyNoSurge(proposal),

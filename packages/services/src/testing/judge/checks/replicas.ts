@@ -110,7 +110,9 @@ export class ReplicaCheck implements Check {
   }
 
   #noteScaling(name: string, count: number): void {
-    this.#expect(name).counts = [count];
+    // A revert to PostgreSQL keeps a single replica.
+    const isLimited = count > 1 && this.#model.listFiles(name).some(({ keys }) => keys.postgres !== undefined);
+    this.#expect(name).counts = isLimited ? [count, 1] : [count];
     if (count === 0) this.#noteEndOfReplicas(name);
   }
 
