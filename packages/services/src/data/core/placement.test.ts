@@ -109,3 +109,10 @@ it("does not send a replica back to an offline machine that it has left with AtM
   const cluster = new TestCluster().run(propose({ replicas: 1 }), "m1").pin("web@1.service", ["/var/lib/state"], "m2");
   expect(() => cluster.loseMachine("m2").deploy(define("web", "state"))).toThrow("web would stop and wait for m2");
 });
+
+it("adds no replica that still has its own copy of a shared volume from a time of conflicts", () => {
+  const cluster = start().pin("db@2.service", ["/var/lib/rkt/volumes/rows"], "m1");
+  const double = (more: string) => define("db", "rkt/volumes/rows", more, { replicas: 2 });
+  expect(() => cluster.deploy(double(""))).toThrow("replica 2 would use its own copy of rows on m1");
+  expect(cluster.deploy(double("[X-Fleet]\nConflicts=db@*")).changes).toHaveLength(1);
+});

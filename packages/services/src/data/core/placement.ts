@@ -2,9 +2,9 @@
 // when it starts, so the command decides for each group and writes that into the pins.
 
 import { reconcile } from "@keelson/fleet";
-import { replicaUnit } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
 import { readMachineMetadata, refusal } from "../../core/proposal.ts";
+import { checkOwnCopy } from "./copies.ts";
 import { changePin, type Pin, type PinChange } from "./pins.ts";
 import { type Anchor, groupSharers, listAnchors, listSharers, nameSharer, type Sharer, type Site } from "./sharing.ts";
 import { isData, nameVolume } from "./volumes.ts";
@@ -12,8 +12,9 @@ import { isData, nameVolume } from "./volumes.ts";
 /** Pins the replicas that gain a volume. @throws ServiceError if no machine has all the volumes of a group */
 export function pinSharers(site: Site): PinChange[] {
   const sharers = listSharers(site);
-  // The pin of a host directory outlasts `AtMostOnce=`, with which its replica may have moved.
   for (const sharer of sharers) {
+    checkOwnCopy(site, sharer);
+    // The pin of a host directory outlasts `AtMostOnce=`, with which its replica may have moved.
     const home = sharer.gained.length === 0 ? site.pins.get(sharer.unit)?.machineId : undefined;
     if (home !== undefined) checkReachable(site, sharer, home);
   }
@@ -24,7 +25,7 @@ export function pinSharers(site: Site): PinChange[] {
     if (machineId === undefined) continue;
     for (const sharer of group) checkReachable(site, sharer, machineId);
     // The further replicas of a service follow the first one's pin.
-    const firsts = group.filter(({ unit, proposal }) => unit === replicaUnit(proposal.name, 1));
+    const firsts = group.filter(({ index }) => index === 1);
     for (const sharer of firsts.filter((one) => mayPin(site, one, machineId)))
       changes.push(changePin(site.view, sharer.unit, extendPin(site, sharer, machineId)));
   }

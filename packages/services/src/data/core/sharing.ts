@@ -21,6 +21,7 @@ export interface Site {
 /** A replica with local volumes. */
 export interface Sharer {
   readonly unit: UnitName;
+  readonly index: number;
   readonly proposal: Proposal;
   readonly requirements: Requirements;
   readonly volumes: readonly string[];
@@ -56,7 +57,7 @@ export function listSharers({ view, pins, proposals }: Site): Sharer[] {
       const gained = volumes.filter((path) => pins.get(unit)?.volumes.includes(path) !== true);
       // A replica that runs with `Pin=false` is pinned where it is, during its rollout.
       const isUnpinned = view.fleet.unit(unit)?.requirements.isPinned === false;
-      if (volumes.length > 0 && !isUnpinned) sharers.push({ unit, proposal, requirements, volumes, gained });
+      if (volumes.length > 0 && !isUnpinned) sharers.push({ unit, index, proposal, requirements, volumes, gained });
     }
   }
   return sharers;
