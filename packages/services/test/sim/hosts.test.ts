@@ -522,3 +522,17 @@ it("lets a list that has returned with a rollback follow a later restriction abo
   await finish(user.call("deploy", { services }));
   expect(visit("shop.test", "/admin")).toBe("shop-admin for bob");
 });
+
+it.for([
+  ["a removed user", ["ann", "bob"], "shop-web for ann"],
+  ["a first password", [], "shop-web for ann"],
+  ["none of the users of another host", ["eve"], "shop-web for eve"],
+] as const)("applies %s to a dropped host, if each host has its own list", async ([, users, answer]) => {
+  const { deploy, visit } = await start();
+  const listLogins = (names: readonly string[], ...places: (typeof SHOP)[]) =>
+    places.flatMap((scope) => names.map((user) => ({ ...ANN, user, scope })));
+  const logins = listLogins(users, SHOP, WWW);
+  await deploy(define("web", 1, { hosts: [SHOP, WWW], logins: logins.length === 0 ? undefined : logins }));
+  await deploy(define("web", 2, { hosts: [SHOP], logins: listLogins(["ann"], SHOP), behaviour: "fail" }));
+  expect(visit("www.test")).toBe(answer);
+});

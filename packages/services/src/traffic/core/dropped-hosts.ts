@@ -2,7 +2,7 @@
 // the service that is to get the host runs. That code may rely on its new lists, so they apply there too.
 import { type Access, type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Ways } from "@keelson/service-records/schemas";
-import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { admitBoth, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { buildRules, isDeeper, isSamePlace, type Place } from "./host-settings.ts";
 
@@ -13,17 +13,38 @@ const isGeneral = ({ scope }: Scoped): boolean => scope === undefined;
 /** Returns the rules of the hosts that a deploy drops, with the lists that it has for all hosts of their service. */
 export function listDroppedRules(service: string, old: Ways, wanted: Ways): HostRule[] {
   const { hosts, logins = [], allowedClients = [] } = wanted;
-  if (![...logins, ...allowedClients].some(isGeneral)) return [];
+  const shared = uniteScopedLists(wanted);
+  const hasShared = (shared.logins ?? shared.allowedClients) !== undefined;
+  if (!hasShared && ![...logins, ...allowedClients].some(isGeneral)) return [];
   const combine = <Entry extends Scoped>(added: readonly Entry[], earlier: readonly Entry[] = []) => [
     ...added.filter(isGeneral),
     ...earlier.filter((one) => !isGeneral(one)),
   ];
-  return buildRules(service, {
+  const dropped = old.hosts.filter((place) => !hosts.some((one) => isSamePlace(one, place)));
+  const rules = buildRules(service, {
     ...old,
-    hosts: old.hosts.filter((place) => !hosts.some((one) => isSamePlace(one, place))),
+    hosts: dropped,
     logins: combine(logins, old.logins),
     allowedClients: combine(allowedClients, old.allowedClients),
   });
+  // The list of another host only narrows that of a dropped one, and never replaces it.
+  const narrow = (rule: HostRule) =>
+    isOutermost(old.hosts, rule) && haveCommonClient(rule, shared)
+      ? { ...rule, ...intersectAccess(rule, shared) }
+      : rule;
+  return hasShared ? rules.map(narrow) : rules;
+}
+
+const isOutermost = (places: readonly Place[], place: Place): boolean => listEnclosing(places, place).length === 1;
+
+/** Returns the kinds of list that each host of a service has for itself, as the labels of Traefik write them. */
+function uniteScopedLists(wanted: Ways): Access {
+  const rules = buildRules("", wanted).filter((rule) => rule.redirect === undefined && isOutermost(wanted.hosts, rule));
+  const listGuards = (kind: AccessKind) => {
+    const isScoped = wanted[kind]?.some(isGeneral) !== true;
+    return isScoped && rules.every((rule) => rule[kind] !== undefined) ? rules : [];
+  };
+  return uniteLists(listGuards);
 }
 
 /**
@@ -55,6 +76,10 @@ function unitePath(rules: readonly HostRule[], prefix: string): Access {
     const guards = served.map((place) => findGuard(rules, place, kind));
     return guards.includes(undefined) ? [] : guards;
   };
+  return uniteLists(listGuards);
+}
+
+function uniteLists(listGuards: (kind: AccessKind) => readonly (HostRule | undefined)[]): Access {
   const logins = listGuards("logins").flatMap((guard) => guard?.logins ?? []);
   const networks = listGuards("allowedClients").flatMap((guard) => guard?.allowedClients ?? []);
   return {
