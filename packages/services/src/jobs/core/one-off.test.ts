@@ -55,3 +55,15 @@ it("starts the container only when the client with a key has connected", () => {
     "RuntimeDirectory=rkt/attach/%N",
   ]);
 });
+
+it("refuses a service whose volume is named after its unit", () => {
+  const mounting = (volume: string) => propose({ declared: [], mounts: { "/data": volume } });
+  expect(() => proposeOneOff(mounting("data-%p"), ["ls"], "abc")).toThrow("use fleetctl exec web");
+  expect(proposeOneOff(mounting("data-%i"), ["ls"], "abc").name).toBe("web-run-abc");
+});
+
+it("starts no second PostgreSQL on the volume of a service", () => {
+  const database = { ...propose({ declared: [], mounts: { "/data": "rows" } }), dataDirectory: "/data" };
+  expect(() => proposeOneOff(database, [], "abc")).toThrow("would start a second PostgreSQL");
+  expect(proposeOneOff(database, ["psql"], "abc").name).toBe("web-run-abc");
+});

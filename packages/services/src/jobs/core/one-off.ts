@@ -2,9 +2,10 @@
 
 import { readContainerFacts } from "@keelson/service-records/core";
 import type { ContainerFacts, Definition } from "@keelson/service-records/schemas";
-import { nameInProject, ServiceError, serviceName } from "@keelson/service-records/schemas";
+import { nameInProject, replicaUnit, ServiceError, serviceName } from "@keelson/service-records/schemas";
 import { FLEET_SECTION, quoteWord, type UnitOption } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
+import { isWithin, listVolumes } from "../../data/core/volumes.ts";
 
 /** The settings of a job's container. They come last, and so override those of the service. */
 const JOB_SETTINGS = Object.entries({
@@ -22,7 +23,7 @@ const NO_CHECK = "--health-cmd=none";
 
 const quote = (word: string): string => quoteWord(word.replaceAll(/[%$]/g, "$&$&"));
 
-type Source = Pick<Proposal, "name" | "options" | "container" | "entrypointWords">;
+type Source = Pick<Proposal, "name" | "options" | "container" | "entrypointWords" | "dataDirectory">;
 
 function replaceCommand(container: ContainerFacts, command: readonly string[], source: Source): string {
   const { name, entrypointWords } = source;
@@ -62,6 +63,34 @@ function awaitClient(options: readonly UnitOption[], key: string): UnitOption[] 
   );
 }
 
+const listMounts = ({ options }: Source, service: string) =>
+  listVolumes(options, replicaUnit(service, 1)).filter(({ target }) => target !== undefined);
+
+/** A specifier such as `%p` in the name of a volume stands for the job there. @throws ServiceError */
+function checkVolumeNames(source: Source, job: string): void {
+  const { name } = source;
+  const ofJob = listMounts(source, job).map(({ path }) => path);
+  const missed = listMounts(source, name).find(({ path }) => !ofJob.includes(path));
+  if (missed !== undefined)
+    throw new ServiceError(
+      `the volume at ${missed.target} is named after the unit of ${name}, so another container would get an empty one: use fleetctl exec ${name} -- COMMAND`,
+    );
+}
+
+/** Refuses a service's own command if that starts PostgreSQL on its volume. @throws ServiceError */
+function checkOwnCommand(source: Source): void {
+  const { name, options, dataDirectory, container = readContainerFacts(options) } = source;
+  if (dataDirectory === undefined || container === undefined) return;
+  const hasEntrypoint = container.words.some(({ flag }) => flag === "--exec");
+  const [program = "postgres"] = container.command;
+  const isServer = !hasEntrypoint && (program === "postgres" || program.startsWith("-"));
+  const written = listMounts(source, name).filter(({ isWritable }) => isWritable);
+  if (isServer && written.some(({ target }) => target !== undefined && isWithin(dataDirectory, target)))
+    throw new ServiceError(
+      `without a command, this would start a second PostgreSQL on the volume of ${name}, and corrupt it: name a command, such as psql`,
+    );
+}
+
 /**
  * Returns the job that runs a command with the image, variables, secrets and volumes of a service. An empty command stands for the service's own.
  * `id` makes the job's name unique. `clientKey` is the SHA-256 of a client's token. Without it, the output goes to the journal.
@@ -79,12 +108,15 @@ export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtim
     throw new ServiceError(
       `${name} has AtMostOnce=, so no second container may run: use fleetctl exec ${name} -- COMMAND`,
     );
+  const job = serviceName(runtime.project, `${nameInProject(runtime.project, name)}-run-${id}`);
+  checkVolumeNames(source, job);
+  if (command.length === 0) checkOwnCommand(source);
   // The owner of a shared namespace gets a network of its own for the command, since the running container already has that one.
   const isKept = (option: UnitOption) => option.name !== "JoinsNamespaceOf" || runtime.network !== "bridge";
   const adapted = [...adaptOptions(source, command).filter(isKept), ...JOB_SETTINGS];
   const options = clientKey === undefined ? adapted : awaitClient(adapted, clientKey);
   return {
-    name: serviceName(runtime.project, `${nameInProject(runtime.project, name)}-run-${id}`),
+    name: job,
     options,
     container: readContainerFacts(options),
     runtime: { ...runtime, isJob: true, isGlobal: false, ports: [], healthPath: undefined, spread: undefined },
