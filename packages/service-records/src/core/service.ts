@@ -86,6 +86,8 @@ export const Spec = z.object({
   hasVolumes: z.boolean(),
   /** The local volumes to which its first replica writes. Missing if there are none, and in version 0.6.0. */
   writes: z.array(z.string()).optional(),
+  /** For a container without its own network: whether it uses that of another one. Missing in version 0.6.0. */
+  joinsNetwork: z.boolean().optional(),
   /** Set if a second replica would corrupt its database. Missing in version 0.6.0. */
   isSingleWriter: z.literal(true).optional(),
   /** Set for a Compose service whose file has a health check. */

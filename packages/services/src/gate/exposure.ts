@@ -91,11 +91,20 @@ export function changesExposure({ before, after }: Difference): boolean {
   return !isSame(before.wanted, after.wanted) || !isSame(before.good ?? before.wanted, after.good ?? after.wanted);
 }
 
-function summarize({ settings, runtime, published = [] }: Spec): string {
+function summarize({ settings, runtime, published = [], joinsNetwork }: Spec): string {
   const { hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports, redirects } = settings;
   const { aliases, localNames, allowFrom, networks } = settings;
   const ofIngress = [hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports, redirects];
-  return JSON.stringify([ofIngress, aliases, localNames, allowFrom, networks, runtime.network, published]);
+  return JSON.stringify([
+    ofIngress,
+    aliases,
+    localNames,
+    allowFrom,
+    networks,
+    runtime.network,
+    joinsNetwork,
+    published,
+  ]);
 }
 
 /** Stores the exposure of the services that lose a host, or begin to be destroyed. */

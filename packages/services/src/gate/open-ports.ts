@@ -70,8 +70,14 @@ export function findHiddenTarget(
 export function describeWiderNetwork(earlier: Spec, present: readonly Spec[]): string | undefined {
   const { network } = earlier.runtime;
   const modes = new Set(present.map(({ runtime }) => runtime.network));
+  if (earlier.joinsNetwork === true && present.every(({ joinsNetwork }) => joinsNetwork === false))
+    return "have a network again";
   if (modes.has(network)) return undefined;
   if (network === "host") return "use the network of its machine again, which opens all of its ports";
   const isCutOff = modes.size === 1 && modes.has("none");
   return isCutOff ? "have a network again" : undefined;
 }
+
+/** A container in the network of its machine is reachable at ports that its file need not name. */
+export const hasUnknownPorts = ({ runtime }: Spec): boolean =>
+  runtime.isContainer && runtime.network === "host" && runtime.ports.length === 0;

@@ -10,6 +10,7 @@ import {
   findHiddenTarget,
   hasPort,
   hasTarget,
+  hasUnknownPorts,
   listOpenPorts,
   listTargets,
   losesPort,
@@ -47,7 +48,7 @@ function findNeededPort(view: ServiceView, service: ServiceRecord, earlier: Spec
     ...listeners.filter((one) => hasPort(staying, one)),
     ...combinePorts([], earlier.published),
   ];
-  const isReachable = present.length + wanted.settings.hosts.length > 0;
+  const isReachable = present.length + wanted.settings.hosts.length > 0 || hasUnknownPorts(wanted);
   if (isReachable && result.length + earlier.settings.hosts.length === 0) return ports[0];
   return ports.find((one) => losesPort(one, present, result) || losesTarget(one, present, result));
 }

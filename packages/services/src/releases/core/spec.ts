@@ -24,12 +24,14 @@ export function specOf(proposal: Proposal, revision: number): Spec {
   const { volumes, reserve, ports } = requirementsOf(proposal);
   const isChecked = proposal.container?.hasHealthCheck === true || runtime.healthPath !== undefined;
   const writes = listLocalWrites(proposal);
+  const joinsNetwork = proposal.options.some(({ name }) => name === "JoinsNamespaceOf");
   return {
     revision,
     runtime,
     settings,
     hasVolumes: volumes !== undefined,
     writes: writes.length === 0 ? undefined : writes,
+    joinsNetwork: runtime.network === "none" ? joinsNetwork : undefined,
     isSingleWriter: findSharedDatabase(proposal) !== undefined || undefined,
     hasHealthCheck: (runtime.compose !== undefined && isChecked) || undefined,
     reserve,

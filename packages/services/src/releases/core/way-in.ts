@@ -4,7 +4,14 @@ import type { ServiceRecord } from "@keelson/service-records/schemas";
 import type { Proposal } from "../../core/proposal.ts";
 import { parsePortWord } from "../../core/published-ports.ts";
 import { isLive } from "../../gate/next-state.ts";
-import { combinePorts, listOpenPorts, losesPort, losesTarget, type OpenPort } from "../../gate/open-ports.ts";
+import {
+  combinePorts,
+  hasUnknownPorts,
+  listOpenPorts,
+  losesPort,
+  losesTarget,
+  type OpenPort,
+} from "../../gate/open-ports.ts";
 
 type Earlier = Pick<Proposal, "name" | "runtime" | "settings" | "container">;
 
@@ -36,7 +43,8 @@ export function explainLostWayIn(
     return `port ${lost.port} would be closed, because only a deploy can open it for the earlier version of ${name}`;
 
   const isReachable = (records: readonly ServiceRecord[]) =>
-    listPorts(records).length > 0 || records.some(({ wanted }) => wanted.settings.hosts.length > 0);
+    listPorts(records).length > 0 ||
+    records.some(({ wanted }) => wanted.settings.hosts.length > 0 || hasUnknownPorts(wanted));
   const wayIn = ports[0] === undefined ? settings.hosts[0]?.host : `port ${ports[0].port}`;
   if (wayIn === undefined || !isReachable(ownBefore) || isReachable(ownAfter)) return undefined;
   return `${name} would have no port left, because only a deploy can open ${wayIn} again`;
