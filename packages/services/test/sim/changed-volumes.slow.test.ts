@@ -304,7 +304,7 @@ describe("code does not start without its data", () => {
     await shop.restore({ volume: "shop_new", from: "shop_db", machineId });
     const services = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_new" } }).map(defineService);
     await expect(operator.call("deploy", { services, forgetData: ["shop_db"] })).rejects.toThrow(
-      `First run fleetctl move shop-db@1 ${machineId}`,
+      `First run fleetctl move shop-db ${machineId}`,
     );
   });
 

@@ -246,8 +246,13 @@ describe("a recovery", () => {
     await sim.skip(HOUR_MS);
     await pass(3);
     const { sim: copy } = await recover(shop);
-    const scaling = new SimOperator(copy).call("scale", { replicas: 1 }, "shop-db");
-    await expect(scaling).rejects.toThrow("the volume shop_data has not been restored");
+    // The deploy has pinned the service to the volume, so the recovery knows that it is needed.
+    const path = "/var/lib/rkt/volumes/shop_data";
+    expect(copy.disks.directories.has(`n1 ${path}`)).toBe(true);
+    expect(copy.view.fleet.pin("shop-db@1.service")).toMatchObject({
+      machineId: "n1",
+      volumes: expect.arrayContaining([path]),
+    });
   });
 
   it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {
