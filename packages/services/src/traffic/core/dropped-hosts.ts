@@ -28,10 +28,12 @@ export function listDroppedRules(service: string, old: Ways, wanted: Ways): Host
     allowedClients: combine(allowedClients, old.allowedClients),
   });
   // The list of another host only narrows that of a dropped one, and never replaces it.
-  const narrow = (rule: HostRule) =>
-    isOutermost(old.hosts, rule) && haveCommonClient(rule, shared)
-      ? { ...rule, ...intersectAccess(rule, shared) }
-      : rule;
+  const narrow = (rule: HostRule) => {
+    // A path with `BasicAuth=off` is exempt, as it is from a list for all hosts.
+    const lists = rule.lifts?.includes("logins") === true ? { ...shared, logins: undefined } : shared;
+    const isNarrowed = isOutermost(old.hosts, rule) && haveCommonClient(rule, lists);
+    return isNarrowed ? { ...rule, ...intersectAccess(rule, lists) } : rule;
+  };
   return hasShared ? rules.map(narrow) : rules;
 }
 
