@@ -19,7 +19,7 @@ export function findRunningSpec(record: ServiceRecord): Spec | undefined {
 }
 
 /**
- * Returns the specs whose ports and callers may be in use. A version that was paused for its errors has already
+ * Returns the specs whose ports may be in use. A version that was paused for its errors has already
  * replaced the good one.
  */
 export function listExposedSpecs(record: ServiceRecord): Spec[] {

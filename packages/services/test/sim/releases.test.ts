@@ -121,6 +121,14 @@ it("keeps a project out that a failed deploy has removed from AllowFrom=", async
   expect(read()).toMatchObject({ phase: "reverted", wanted: { settings: { allowFrom: ["blog"] } } });
 });
 
+it("keeps a project out that a paused deploy has removed from AllowFrom=", async () => {
+  const { sim, user, finish, read } = await start([web(1, { allowFrom: ["blog", "wiki"] })]);
+  await finish(user.deploy([web(2, { behaviour: "fail", allowFrom: ["blog"] })], { mayRevert: false }));
+  expect(read()?.phase).toBe("paused");
+  for (const machine of sim.fleet.machines)
+    expect(sim.tableOf(machine)?.services.find(({ name }) => name === "shop-web")?.callers).toEqual(["blog"]);
+});
+
 it("runs a one-off command once, whatever is done to it", async () => {
   const { sim, user, finish } = await start([web(1)]);
   const starts: string[] = [];

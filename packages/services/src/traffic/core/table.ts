@@ -4,7 +4,6 @@ import type { Runtime, ServiceRecord, Spec } from "@keelson/service-records/sche
 import { listNetworks, parseReplicaUnit, replicaUnit, specsOf } from "@keelson/service-records/schemas";
 import { type MachineId, memoize, type UnitName } from "@keelson/types";
 import { hostNames, routesOf } from "../../core/names.ts";
-import { listExposedSpecs } from "../../core/progress.ts";
 import { instancesOf } from "../../core/units.ts";
 import { isEjected } from "../../replicas/core/error-rates/ejections.ts";
 import { isReady, mayHaveTraffic } from "../../replicas/core/health/report.ts";
@@ -158,7 +157,8 @@ function serviceOf(
     approvedNames: record.approvedNames,
     openPorts: findOpenPorts(view, { name, routes, slots, holdUntilMs }, local),
     networks: listNetworks(record.wanted),
-    callers: [...new Set(listExposedSpecs(record).flatMap(({ settings }) => settings.allowFrom))],
+    // Like a user, a project that a deploy removes is out at once, even if that deploy pauses.
+    callers: record.wanted.settings.allowFrom,
     // One path serves all replicas. While revisions disagree, the proxy checks only the port.
     healthPath: healthPaths.size === 1 && healthHosts.length <= 1 ? [...healthPaths][0] : undefined,
     healthHost: ready.length === 0 ? previous?.healthHost : healthHosts[0],
