@@ -122,7 +122,7 @@ function listWays(all: readonly ServiceRecord[]): Way[] {
     ...live.flatMap((record) => listFirstWays(record).filter((way) => isProven(record, way))),
     ...live.flatMap((record) => listOwnWays(record).filter((way) => isProven(record, way))),
     ...live.flatMap((record) => listAwaitedWays(record, live)),
-    ...leaving.flatMap(listOwnWays),
+    ...leaving.flatMap((record) => listOwnWays(record).filter((way) => isProven(record, way))),
   ];
   // New code takes no visitors from another service before it has run, so that its failure causes no outage.
   const served = candidates.map(({ host }) => host).filter((host) => host !== undefined);
