@@ -86,8 +86,12 @@ export const Spec = z.object({
   hasVolumes: z.boolean(),
   /** The local volumes to which its first replica writes. Missing if there are none, and in version 0.6.0. */
   writes: z.array(z.string()).optional(),
+  /** The volumes to which its first replica writes, if it has `Pin=false`. Missing in version 0.6.0. */
+  unpinned: z.array(z.string()).optional(),
   /** For a container without its own network: whether it uses that of another one. Missing in version 0.6.0. */
   joinsNetwork: z.boolean().optional(),
+  /** The local directory on which its first replica runs PostgreSQL. Missing in version 0.6.0. */
+  database: z.string().optional(),
   /** Set if a second replica would corrupt its database. Missing in version 0.6.0. */
   isSingleWriter: z.literal(true).optional(),
   /** Set for a Compose service whose file has a health check. */

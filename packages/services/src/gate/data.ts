@@ -3,8 +3,9 @@ import type { Spec } from "@keelson/service-records/schemas";
 import { wantsReplicas } from "../core/progress.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
+import { checkDatabaseReplicas, checkOtherServers, findOpenDatabase } from "../data/core/databases.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
-import { checkGivenUpVolumes, checkUnpinning } from "../data/core/given-up.ts";
+import { checkGivenUpVolumes, checkPinning, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
@@ -13,7 +14,7 @@ import { applyPins, type PinChange } from "../data/core/pins.ts";
 import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
 import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
-import { checkDatabaseReplicas, findRivals } from "../data/core/writers.ts";
+import { findRivals } from "../data/core/writers.ts";
 import { amendBoth } from "./amendments.ts";
 import { checkHandover } from "./handover.ts";
 import type { NextState } from "./next-state.ts";
@@ -33,6 +34,7 @@ export function keepDataSafe(next: NextState): void {
   }
   keepSingleWriters(next);
   displaceOrphans(next, guarded.displaced);
+  for (const proposal of proposals) checkOpening(next, proposal);
   writePins(next, [...guarded.pins, ...regained, ...pinReverted(next)]);
 }
 
@@ -49,6 +51,7 @@ function checkVolumes(next: NextState, proposal: Proposal): void {
   if (hasNewFile || isStarting(next, proposal.name))
     checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
   if (hasNewFile && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
+  if (next.author === "deploy") checkPinning(view, proposal, consent);
   checkDatabaseReplicas(proposal);
 }
 
@@ -59,6 +62,15 @@ function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
   if (!isConfirmed) checkGivenUpVolumes(view, proposal, consent);
   if (consent.isForced !== true) checkUnpinning(view, proposal, consent);
   return pinRolledBack(next, proposal, isConfirmed);
+}
+
+/** A service may open a database only if no other one has it open. @throws ServiceError */
+function checkOpening(next: NextState, proposal: Proposal): void {
+  const { name } = proposal;
+  const directory = findOpenDatabase(next.get(name));
+  if (directory === undefined || directory === findOpenDatabase(next.view.listedService(name))) return;
+  const others = next.list().filter((other) => other.name !== name);
+  checkOtherServers(next.view, proposal, others, next.proposals);
 }
 
 /** A revert keeps the present number of replicas, which the user may have chosen for code with other volumes. */

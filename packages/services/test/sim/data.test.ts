@@ -77,6 +77,15 @@ it("pins a replica where its data is when a deploy removes Pin=false", async () 
   expect([locate(), sim.view.fleet.pin("db@1.service")?.machineId]).toEqual([home, home]);
 });
 
+it("asks where the data is when a deploy removes Pin=false from a service without replicas", async () => {
+  const { sim, deploy } = await start({ ...NAMED, text: "[X-Fleet]\nPin=false" });
+  const home = sim.view.fleet.unit("db@1.service")?.target;
+  await deploy([{ ...NAMED, text: "[X-Fleet]\nPin=false", replicas: 0 }]);
+  await expect(deploy([NAMED])).rejects.toThrow("not known which machine has the data");
+  await deploy([{ ...NAMED, text: `[X-Fleet]\nMachineID=${home}` }]);
+  expect(sim.view.fleet.unit("db@1.service")?.target).toBe(home);
+});
+
 it("moves the service that gains a conflict, and leaves the database on its machine", async () => {
   const worker = { name: "worker", version: 1, replicas: 4 };
   const { sim, deploy, record } = await start(worker);

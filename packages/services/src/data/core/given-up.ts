@@ -2,7 +2,8 @@
 // then, perhaps in another service or outside the cluster, and the earlier code would miss all of that.
 import type { ServiceView } from "@keelson/service-records/core";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
-import { type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { quoteShellWord } from "@keelson/types";
+import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import type { DataOptions } from "./guard.ts";
 import { listStoredVolumes, listVolumes, NAMED, nameVolume, overlap, type Volume } from "./volumes.ts";
 
@@ -62,5 +63,26 @@ export function checkUnpinning(view: ServiceView, proposal: Proposal, { current 
   if (listStoredVolumes(view, name).length > 0)
     throw new ServiceError(
       `the earlier version of ${name} has Pin=false, so its data would have no backups, and would stay behind when it moves. Deploy that version without this setting, or add --force`,
+    );
+}
+
+/**
+ * A replica that loses `Pin=false` is pinned where it runs. Without one, nothing says which machine has the data.
+ *
+ * @throws ServiceError
+ */
+export function checkPinning(view: ServiceView, proposal: Proposal, { forgetData = [] }: DataOptions): void {
+  const unit = replicaUnit(proposal.name, 1);
+  const unpinned = view.listedService(proposal.name)?.good?.unpinned ?? [];
+  const { volumes = [], machineId } = requirementsOf(proposal);
+  const isPlaced = (machineId ?? view.fleet.unit(unit)?.target ?? view.fleet.pin(unit)) !== undefined;
+  if (unpinned.length === 0 || isPlaced || view.machinesFor({ machineMetadata: {} }).length === 1) return;
+  const names = volumes.filter((path) => unpinned.includes(path)).map((path) => nameVolume({ unit, path }));
+  const volume = names.find((one) => !forgetData.includes(one));
+  if (volume !== undefined)
+    throw refusal(
+      proposal,
+      "",
+      `it had Pin=false and does not run, so it is not known which machine has the data in the volume ${volume}. Name that machine with MachineID=. If you do not need the data, add --forget-data ${quoteShellWord(volume)}`,
     );
 }

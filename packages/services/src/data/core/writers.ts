@@ -1,10 +1,10 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { readContainerFacts } from "@keelson/service-records/core";
 import { nameInProject, replicaUnit } from "@keelson/service-records/schemas";
-import { globMatches, startCommands, type UnitOption } from "@keelson/unit";
+import { startCommands, type UnitOption } from "@keelson/unit";
 import { wantsReplicas } from "../../core/progress.ts";
-import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
-import { isWithin, listVolumes, nameVolume, overlap } from "./volumes.ts";
+import { type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { listVolumes, overlap } from "./volumes.ts";
 
 /** A service or unit that writes to a volume which another service is about to get. */
 export interface Rival {
@@ -29,39 +29,15 @@ function formatCommand({ options, container }: Pick<Proposal, "options" | "conta
 const listWritten = (file: readonly UnitOption[], unit: string) =>
   listVolumes(file, unit).filter(({ isWritable }) => isWritable);
 
+/** Returns the volumes to which the first replica of a service writes. */
+export const listWrites = ({ name, options }: Proposal): string[] =>
+  listWritten(options, replicaUnit(name, 1)).map(({ path }) => path);
+
 /** See `Spec.writes`. */
 export function listLocalWrites(proposal: Proposal): string[] {
   const { volumes: local = [] } = requirementsOf(proposal);
-  const paths = listWritten(proposal.options, replicaUnit(proposal.name, 1)).map(({ path }) => path);
+  const paths = listWrites(proposal);
   return local.filter((path) => paths.includes(path));
-}
-
-/**
- * Returns the volume on which all replicas of a service would run PostgreSQL. Its lock file does not work between
- * containers, so a second server would start, and would corrupt the database.
- */
-export function findSharedDatabase(proposal: Proposal): string | undefined {
-  const { name, options, runtime, dataDirectory } = proposal;
-  if (dataDirectory === undefined || runtime.isJob || runtime.isGlobal) return undefined;
-  // Replicas that keep away from each other each have their own machine's volume.
-  if (requirementsOf(proposal).conflicts.some((glob) => globMatches(glob, replicaUnit(name, 2)))) return undefined;
-  const unit = replicaUnit(name, 1);
-  const ofSecond = listWritten(options, replicaUnit(name, 2)).map(({ path }) => path);
-  const mounts = listWritten(options, unit).filter(({ target }) => target && isWithin(dataDirectory, target));
-  const shared = mounts.find(({ path }) => ofSecond.includes(path));
-  return shared && nameVolume({ unit, path: shared.path });
-}
-
-/** @throws ServiceError */
-export function checkDatabaseReplicas(proposal: Proposal): void {
-  const { replicas } = proposal.settings;
-  const volume = replicas > 1 ? findSharedDatabase(proposal) : undefined;
-  if (volume !== undefined)
-    throw refusal(
-      proposal,
-      "",
-      `${replicas} replicas would corrupt the database in the volume ${volume}, because each would run PostgreSQL on it. Keep one replica, or give each its own volume`,
-    );
 }
 
 /** Returns the writers of the volumes to which a proposal begins to write. Jobs, such as backups, do not count. */

@@ -5,7 +5,8 @@ import type { ContainerFacts, Definition } from "@keelson/service-records/schema
 import { nameInProject, replicaUnit, ServiceError, serviceName } from "@keelson/service-records/schemas";
 import { FLEET_SECTION, quoteWord, type UnitOption } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
-import { isWithin, listVolumes } from "../../data/core/volumes.ts";
+import { findDatabase } from "../../data/core/databases.ts";
+import { listVolumes } from "../../data/core/volumes.ts";
 
 /** The settings of a job's container. They come last, and so override those of the service. */
 const JOB_SETTINGS = Object.entries({
@@ -79,15 +80,9 @@ function checkVolumeNames(source: Source, job: string): void {
 
 /** Refuses a service's own command if that starts PostgreSQL on its volume. @throws ServiceError */
 function checkOwnCommand(source: Source): void {
-  const { name, options, dataDirectory, container = readContainerFacts(options) } = source;
-  if (dataDirectory === undefined || container === undefined) return;
-  const hasEntrypoint = container.words.some(({ flag }) => flag === "--exec");
-  const [program = "postgres"] = container.command;
-  const isServer = !hasEntrypoint && (program === "postgres" || program.startsWith("-"));
-  const written = listMounts(source, name).filter(({ isWritable }) => isWritable);
-  if (isServer && written.some(({ target }) => target !== undefined && isWithin(dataDirectory, target)))
+  if (findDatabase(source) !== undefined)
     throw new ServiceError(
-      `without a command, this would start a second PostgreSQL on the volume of ${name}, and corrupt it: name a command, such as psql`,
+      `without a command, this would start a second PostgreSQL on the volume of ${source.name}, and corrupt it: name a command, such as psql`,
     );
 }
 

@@ -4,8 +4,9 @@ import type { Runtime, Spec } from "@keelson/service-records/schemas";
 import { FLEET_SECTION, hashOptions } from "@keelson/unit";
 import { type Proposal, readMachineMetadata, requirementsOf } from "../../core/proposal.ts";
 import { listPublished } from "../../core/published-ports.ts";
+import { findDatabase, findSharedDatabase } from "../../data/core/databases.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
-import { findSharedDatabase, listLocalWrites } from "../../data/core/writers.ts";
+import { listLocalWrites, listWrites } from "../../data/core/writers.ts";
 
 type UnitFile = Pick<Proposal, "options"> & { readonly runtime?: Runtime };
 
@@ -21,7 +22,7 @@ export function hashWithoutSecrets({ options, runtime }: UnitFile): string {
 
 export function specOf(proposal: Proposal, revision: number): Spec {
   const { runtime, settings } = proposal;
-  const { volumes, reserve, ports } = requirementsOf(proposal);
+  const { volumes, reserve, ports, isPinned } = requirementsOf(proposal);
   const isChecked = proposal.container?.hasHealthCheck === true || runtime.healthPath !== undefined;
   const writes = listLocalWrites(proposal);
   const joinsNetwork = proposal.options.some(({ name }) => name === "JoinsNamespaceOf");
@@ -31,7 +32,9 @@ export function specOf(proposal: Proposal, revision: number): Spec {
     settings,
     hasVolumes: volumes !== undefined,
     writes: writes.length === 0 ? undefined : writes,
+    unpinned: isPinned === false ? listWrites(proposal) : undefined,
     joinsNetwork: runtime.network === "none" ? joinsNetwork : undefined,
+    database: runtime.isJob || volumes === undefined ? undefined : findDatabase(proposal),
     isSingleWriter: findSharedDatabase(proposal) !== undefined || undefined,
     hasHealthCheck: (runtime.compose !== undefined && isChecked) || undefined,
     reserve,
