@@ -17,6 +17,10 @@ import type { NextState } from "./next-state.ts";
 export function keepCodeOnItsData(next: NextState): void {
   if (next.consent.isForced === true) return;
   for (const { name, before, after } of next.listDifferences()) {
+    if (before !== undefined && after !== undefined && isRevertToMisfit(next.view, before, after)) {
+      next.put(advance({ ...before, mayRevert: false }, "fail", after.failure));
+      continue;
+    }
     if (after === undefined || !asksForOtherCode(before, after)) continue;
     if (next.author === "deploy") {
       checkSkippedMigration(next, after);
@@ -34,6 +38,14 @@ export function keepCodeOnItsData(next: NextState): void {
     if (before?.phase === "deploying") next.put(advance(before, "fail", { reason }));
     else next.withdraw(name);
   }
+}
+
+/** The good code was not serving during this deploy if it had already missed the one before, so it may not fit. */
+function isRevertToMisfit(view: ServiceView, before: ServiceRecord, after: ServiceRecord): boolean {
+  if (before.phase !== "deploying" || !after.isReverted || hasSameWantedCode(before, after)) return false;
+  const { runtime, release = 0 } = before.wanted;
+  const released = readOwn(findRelease(view, runtime.project, release)?.services ?? {}, before.name);
+  return released?.previousCode === null && explainMisfit(view, after, after.wanted.revision) !== undefined;
 }
 
 /** A deploy may bring any code, except that new code may not leave out a migration that has failed. @throws ServiceError */

@@ -1,7 +1,8 @@
 // Adds a release and its deployment to the transaction of a deploy, a rollback or a restore.
 
 import type { Condition, Write } from "@keelson/coordination";
-import type { ServiceView } from "@keelson/service-records/core";
+import type { UnitRecord } from "@keelson/fleet";
+import { replicaInfo, type ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ReleasedService, ReleaseRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import {
@@ -22,6 +23,7 @@ import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from ".
 import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
+import { instancesOf } from "../../core/units.ts";
 import { keepInherited } from "../../gate/inherited-lists.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
@@ -249,16 +251,23 @@ class ReleaseDraft {
       const { revision, settings } = readCurrentSpec(record);
       const declared = next.consent.together?.find((one) => one.name === name)?.dependsOn;
       const dependsOn = declared?.slice() ?? readOwn(known, name)?.dependsOn;
-      // Code that has already missed a deploy for lack of replicas is not serving next to this one either.
-      const present = this.#view.get("service", name);
-      const isStillRunning = present?.phase === "paused" && present.isStopped !== true;
-      const hasMissed = present?.lastRun !== undefined && !isStillRunning;
+      const hasMissed = hasMissedDeploy(this.#view, name);
       const previousCode = (hasMissed ? undefined : findCode(record, findRunningSpec(record)?.revision)) ?? null;
       return [name, { revision, hash: findHash(record, revision) ?? "", settings, dependsOn, previousCode }];
     };
     const services = Object.fromEntries(remaining.map(describe));
     return { project, number: this.number, createdMs, cause: this.#command.cause, services };
   }
+}
+
+/** Code that has already missed a deploy, because it had no replicas, is not serving next to this one either. */
+function hasMissedDeploy(view: ServiceView, name: string): boolean {
+  const present = view.get("service", name);
+  if (present === undefined) return false;
+  if (present.phase !== "paused" || present.isStopped === true) return present.lastRun !== undefined;
+  const code = findCode(present, findRunningSpec(present)?.revision);
+  const hasCode = ({ options }: UnitRecord) => findCode(present, replicaInfo(options)?.revision) === code;
+  return !present.wanted.runtime.isJob && ![...instancesOf(view, name)].some(hasCode);
 }
 
 /** Returns the services of a release as the next one will list them, if it changes nothing and this one has succeeded. */
