@@ -1,20 +1,23 @@
 // A migration runs once for each revision. But its work is in a volume, and is gone if that goes back in time or starts
 // empty. The next deploy then runs it again.
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Run, replicaUnit, type ServiceRecord, type VolumeRecord } from "@keelson/service-records/schemas";
+import { replicaUnit } from "@keelson/service-records/schemas";
 import { listDependents } from "../../backups/core/code.ts";
 import { formatName } from "../../backups/core/usage.ts";
-import { findHash } from "../../core/catalog.ts";
 import { listPrerequisites } from "../../core/dependencies.ts";
-import { findEntry, isMigration } from "../../core/revisions.ts";
+import { isMigration } from "../../core/revisions.ts";
+import { hasReturnedToBefore, listRuns } from "../../data/core/migration-runs.ts";
 import { isManaged, listVolumes } from "../../data/core/volumes.ts";
 import type { Requested } from "../../gate/next-state.ts";
 
 /** Returns why a migration has to run again although it is unchanged. `together` are all services of the deploy. */
 export function explainRepetition(view: ServiceView, name: string, together: readonly Requested[]): string[] {
   const migration = view.listedService(name);
-  if (migration?.phase !== "deployed" || !isMigration(migration.wanted) || migration.wanted.settings.replicas === 0)
-    return [];
+  if (migration === undefined || !isMigration(migration.wanted) || migration.wanted.settings.replicas === 0) return [];
+  // In any other phase, the deploy runs it anyway.
+  if (migration.phase !== "deployed" && migration.phase !== "reverted") return [];
+  const last = listRuns(migration).at(-1);
+  if (last?.cause === "deploy" && last.end?.failure !== undefined) return ["its last run has failed"];
   const volumes = [...view.all("volume").values()].filter(({ isRemoved }) => !isRemoved);
   const returned = volumes
     .filter((volume) => hasReturnedToBefore(volume, migration))
@@ -31,15 +34,4 @@ export function explainRepetition(view: ServiceView, name: string, together: rea
     ...returned.map((volume) => `${formatName(volume)} has returned to before its last run`),
     ...together.filter(startsEmpty).map((other) => `${other.name} starts empty`),
   ];
-}
-
-/** Reports whether the data of a volume lacks all runs of the present version of a migration. */
-function hasReturnedToBefore({ replaced }: VolumeRecord, migration: ServiceRecord): boolean {
-  const { revision } = migration.wanted;
-  // The restore of a project gives it a new revision without running it.
-  const isSame = (run: Run) => findHash(migration, run.revision) === findHash(migration, revision);
-  const runs = (migration.runs ?? []).filter((run) => isSame(run) && run.end?.failure === undefined);
-  const events = runs.length > 0 ? runs : [findEntry(migration, revision) ?? { createdMs: 0 }];
-  const gaps = replaced?.gaps ?? [];
-  return events.every(({ createdMs }) => gaps.some(({ fromMs, untilMs }) => fromMs < createdMs && createdMs < untilMs));
 }

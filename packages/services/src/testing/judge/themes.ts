@@ -65,6 +65,10 @@ export const THEMES: readonly Theme[] = [
     traits: ["migrations", "volumes"],
     steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo", "disaster"],
   },
+  {
+    traits: ["migrations", "volumes", "secrets", "failures"],
+    steps: ["deploy", "deploy", "deploy again", "restore one", "restore one", "secret", "rollback"],
+  },
   { traits: ["volumes", "failures"], steps: ["deploy", "deploy", "deploy again", "restart", "days"] },
   {
     traits: ["volumes", "machines"],

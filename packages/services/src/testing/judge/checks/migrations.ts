@@ -2,7 +2,7 @@
 import type { Cluster } from "../cluster.ts";
 import { isJob } from "../file.ts";
 import type { Ledger } from "../ledger.ts";
-import type { Check, Model, Typed } from "../model.ts";
+import { type Check, findOnly, hasSucceeded, type Model, type Rest, type Typed } from "../model.ts";
 import { isServing, type Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
 import { hasFlag, type Service } from "../script.ts";
@@ -51,6 +51,16 @@ export class MigrationCheck implements Check {
     const evidence = `${service} v${version} starts on the schema of migration ${this.#ledger.readSchema()}`;
     demand(this.fits(service.replace(/-run-.*/, ""), version), "code-fits-data", evidence);
     if (kind === "server" && !isBroken) this.#lastRun.set(service, version);
+  }
+
+  /** A deploy that succeeds leaves the data with the schema of its migration, whatever was restored before. */
+  verify(rest: Rest): void {
+    const typed = findOnly(rest);
+    const migration = typed?.command.file.find((service) => service.name === MIGRATION && isJob(service));
+    if (typed === undefined || migration === undefined || !hasSucceeded(typed, rest.now)) return;
+    if (!isServing(rest.now, "db") || rest.now.services.get(MIGRATION)?.wanted === 0) return;
+    const schema = this.#ledger.readSchema();
+    demand(schema === migration.version, "effect", `the rows still have the schema of migration ${schema}`);
   }
 
   learn(): void {
