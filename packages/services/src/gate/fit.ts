@@ -10,6 +10,7 @@ import { listEarlier } from "../core/graph.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec, wantsReplicas } from "../core/progress.ts";
 import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
+import { hasReturnedToBefore } from "../data/core/migration-runs.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
 import type { NextState } from "./next-state.ts";
 
@@ -116,7 +117,6 @@ export function explainMisfit(
   const releases = listStoredReleases(view, service.wanted.runtime.project);
   const own = releases.filter((release) => readCode(release, service) === code);
   const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
-  const witnesses = [...own, ...following];
   // A pruned service is missing from the latest release.
   const listing = releases.filter(({ services }) => Object.hasOwn(services, service.name));
   // A rollback or a restore, which has a cause, brings back the earlier dependencies.
@@ -127,10 +127,23 @@ export function explainMisfit(
   // A release also lists the services that it has left alone, which proves nothing about code that has never run.
   const isProof = (release: ReleaseRecord, migration: ServiceRecord) =>
     hasRun(service, code) || hasDeployed(release, service) || hasDeployed(release, migration);
-  const fits = (migration: ServiceRecord) =>
-    witnesses.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
-  const misfit = needed.find((migration) => !fits(migration));
-  return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
+  const fits = (migration: ServiceRecord, candidates: readonly ReleaseRecord[]) =>
+    candidates.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
+  const misfit = needed.find((migration) => !fits(migration, [...own, ...following]));
+  if (misfit !== undefined) return `it has never run with the migration that ${misfit.name} has last completed`;
+  // Only the code from before a migration fits the data from before it.
+  const isOlder = (migration: ServiceRecord) => own.some((one) => !hasPresentForm(releases, one, migration, findSpec));
+  const undone = needed.find((migration) => isUndone(view, migration, releases.at(-1)) && !isOlder(migration));
+  return undone && `a restore has returned it to before the last run of ${undone.name}`;
+}
+
+/** Reports whether a volume of a migration, or of a service that it needs, lacks what that migration has done. */
+function isUndone(view: ServiceView, migration: ServiceRecord, release: ReleaseRecord | undefined): boolean {
+  if (migration.phase === "deploying" || migration.wanted.settings.replicas === 0) return false;
+  const names = listEarlier(migration.name, (name) => readOwn(release?.services ?? {}, name)?.dependsOn);
+  const paths = [migration.name, ...names].flatMap((name) => view.listedService(name)?.wanted.writes ?? []);
+  const volumes = [...view.all("volume").values()].filter(({ path, isRemoved }) => !isRemoved && paths.includes(path));
+  return volumes.some((volume) => hasReturnedToBefore(volume, migration));
 }
 
 /**
