@@ -22,7 +22,7 @@ import { listMembers } from "../../core/history.ts";
 import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from "../../core/older-versions.ts";
 import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
-import { findCode } from "../../core/revisions.ts";
+import { findCode, hasRun } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
 import { keepInherited } from "../../gate/inherited-lists.ts";
 import type { NextState } from "../../gate/next-state.ts";
@@ -264,8 +264,10 @@ class ReleaseDraft {
 function hasMissedDeploy(view: ServiceView, name: string): boolean {
   const present = view.get("service", name);
   if (present === undefined) return false;
-  if (present.phase !== "paused" || present.isStopped === true) return present.lastRun !== undefined;
   const code = findCode(present, findRunningSpec(present)?.revision);
+  // A revert has returned to the code that was put aside.
+  if (present.isReverted && code === findCode(present, present.wanted.revision) && hasRun(present, code)) return false;
+  if (present.phase !== "paused" || present.isStopped === true) return present.lastRun !== undefined;
   const hasCode = ({ options }: UnitRecord) => findCode(present, replicaInfo(options)?.revision) === code;
   return !present.wanted.runtime.isJob && ![...instancesOf(view, name)].some(hasCode);
 }

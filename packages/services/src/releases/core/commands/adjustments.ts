@@ -23,7 +23,7 @@ export function planScale(view: ServiceView, stored: Proposal, replicas: number,
   // Further replicas are wanted at once, whatever happens to the services that they need.
   const scaled = { ...renewRevertedSecrets(view, stored), settings: { ...settings, replicas }, after: [] };
   const change = updateService(edit, scaled);
-  if (replicas === 0) allowRevert(edit.next, name);
+  if (hasNothingToInspect(view, name, replicas)) edit.next.update(name, { mayRevert: true });
   scaleFallbacks(edit.next, name, replicas);
   keepFailureWhileStopped(edit.next, name);
   return planAdjustment(edit.next, [change]);
@@ -65,13 +65,14 @@ function beginEdit(view: ServiceView, stored: readonly Proposal[], origin: Edit[
   return { next, origin, nowMs: at.nowMs, findZone: at.findZone };
 }
 
-/**
- * As after a stop, the old replicas that `--no-revert` had left running are gone, so another failure would leave none.
- */
-function allowRevert(next: NextState, name: string): void {
-  const present = next.view.listedService(name);
-  const hasFailedItself = present?.phase === "paused" && present.failure?.unit !== undefined;
-  if (hasFailedItself && !present.wanted.hasVolumes) next.update(name, { mayRevert: true });
+/** Reports whether scaling ends the pause of `--no-revert`, in which no replica would be started or stopped. */
+function hasNothingToInspect(view: ServiceView, name: string, replicas: number): boolean {
+  const present = view.listedService(name);
+  if (present?.phase !== "paused" || present.wanted.runtime.isJob) return false;
+  // It has waited for a service that has failed, so only its old code runs.
+  if (present.after.length > 0) return true;
+  // As after a stop, the old replicas that were left running are gone, so another failure would leave none.
+  return replicas === 0 && present.failure?.unit !== undefined && !present.wanted.hasVolumes;
 }
 
 function scaleFallbacks(next: NextState, name: string, replicas: number): void {
