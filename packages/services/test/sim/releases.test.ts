@@ -450,7 +450,10 @@ it.for(["scale", "secret", "restart"] as const)(
     };
     await finish(commands[command]());
     expect(await listRunning()).toBe("v1");
-    expect(read()).toMatchObject({ phase: "paused", failure: { reason: "the deploy of shop-migrate has failed" } });
+    expect(read()).toMatchObject({
+      phase: command === "scale" ? "reverted" : "paused",
+      failure: { reason: "the deploy of shop-migrate has failed" },
+    });
     await finish(user.deploy([web(2, { after: ["migrate"] }), { ...migrate, version: 3 }]));
     expect(await listRunning()).toBe("v2");
   },
