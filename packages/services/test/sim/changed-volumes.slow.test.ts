@@ -404,6 +404,15 @@ it.each(["shop_db", "shop"])("asks which copy an undo of %s means after a restor
   expect(await shop.restore({ volume, backup: id }, "undoVolume")).toMatch(/^returned to/);
 });
 
+it("undoes no restore of another volume in place of a move", async () => {
+  const { shop, sim, operator } = await start({ mounts: { "/data": "shop_db", "/files": "shop_files" } });
+  const target = sim.fleet.machines.find((machine) => machine.id !== sim.volume("shop_db").machineId);
+  await operator.call("moveVolume", { volume: "shop_db", machineId: target?.id });
+  await shop.settle();
+  await shop.restore({ volume: "shop_db" });
+  await expect(shop.restore({ volume: "shop_files" }, "undoVolume")).rejects.toThrow("shop_db would be set back too");
+});
+
 it("returns to no copy whose log was never replayed, once the service has given up its log", async () => {
   const { shop, operator, pass, now } = await start();
   const atMs = now() - MINUTE_MS;

@@ -178,6 +178,7 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   const survivors = new Set(named.flatMap((volume) => listSurvivors(situation.view, volume)));
   if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
+  if (id === undefined) requireOwnCopy(findVolumes(situation, name), named);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
   const others = listKnownVolumes(situation).filter((volume) =>
@@ -198,6 +199,19 @@ function requireLogOfCopy(view: ServiceView, volume: VolumeRecord, copy: OldCopy
   if (set !== undefined && hasLogCopy && !isLogGivenUp(view, set)) return;
   throw new ServiceError(
     `that old copy of ${formatName(volume)} is incomplete without a log that its service no longer has. Use fleetctl backup restore with --at for the project instead (see: fleetctl backup list)`,
+  );
+}
+
+/** An undo takes back the last operation of all `tied` volumes. It must be one of a volume that the user has named. @throws ServiceError */
+function requireOwnCopy(named: readonly VolumeRecord[], tied: readonly VolumeRecord[]): void {
+  const findLast = (volumes: readonly VolumeRecord[]) =>
+    volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
+  const own = findLast(named);
+  const last = findLast(tied);
+  if (own === undefined || own.operation === last?.operation) return;
+  const others = tied.filter(({ oldCopies }) => oldCopies.at(-1) === last).map(formatName);
+  throw new ServiceError(
+    `the old copy is on another machine, so ${others.join(", ")} would be set back too, although it has been replaced since. To do that, add --id ${identifyCopy(own)}`,
   );
 }
 
