@@ -53,8 +53,9 @@ export function bringBack(next: NextState, proposal: Proposal): void {
   if (members.some(({ name }) => name === proposal.name)) return;
   createIfMissing(next, proposal);
   const isProjectStopped = members.length > 0 && members.every(({ isStopped }) => isStopped);
-  const isReplacing = listReplaced(next.view, proposal, next.consent.together ?? []).some(wantsReplicas);
-  const wasStopped = findPruned(next.view, proposal)?.isStopped === true;
+  const replaced = listReplaced(next.view, proposal, next.consent.together ?? []);
+  const isReplacing = replaced.some(wantsReplicas);
+  const wasStopped = [findPruned(next.view, proposal), ...replaced].some((record) => record?.isStopped === true);
   if (isProjectStopped || (wasStopped && !isReplacing)) next.update(proposal.name, { isStopped: true });
 }
 
