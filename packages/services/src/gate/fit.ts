@@ -126,7 +126,7 @@ export function explainMisfit(
   );
   // A release also lists the services that it has left alone, which proves nothing about code that has never run.
   const isProof = (release: ReleaseRecord, migration: ServiceRecord) =>
-    hasRun(service, code) || hasDeployed(release, service) || hasDeployed(release, migration);
+    hasRun(service, code) || hasDeployed(release, service) || hasDeployedAlone(view, release, migration);
   const fits = (migration: ServiceRecord, candidates: readonly ReleaseRecord[]) =>
     candidates.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
   const misfit = needed.find((migration) => !fits(migration, [...own, ...following]));
@@ -166,6 +166,14 @@ export function chooseOneOffSpec(view: ServiceView, service: ServiceRecord): Spe
 
 const hasDeployed = ({ number }: ReleaseRecord, { wanted, history }: ServiceRecord): boolean =>
   wanted.release === number || history.some(({ release }) => release === number);
+
+/** A migration that is deployed without any of its clients is meant for the code that they already have. */
+function hasDeployedAlone(view: ServiceView, release: ReleaseRecord, migration: ServiceRecord): boolean {
+  const names = Object.keys(release.services);
+  const clients = names.filter((name) => readOwn(release.services, name)?.dependsOn?.includes(migration.name));
+  const records = clients.flatMap((name) => view.listedService(name) ?? []);
+  return hasDeployed(release, migration) && !records.some((client) => hasDeployed(release, client));
+}
 
 const readCode = (release: ReleaseRecord, service: ServiceRecord): string | undefined =>
   findReleasedCode(service, readOwn(release.services, service.name));

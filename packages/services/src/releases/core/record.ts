@@ -245,12 +245,15 @@ class ReleaseDraft {
     const project = this.#project;
     const orphans = this.#listOrphans(next);
     const remaining = next.list().filter((record) => isPartOf(record, project) && !orphans.includes(record));
-    const known = listStoredReleases(this.#view, project).at(-1)?.services ?? {};
+    const earlier = listStoredReleases(this.#view, project);
+    // The last release lacks a service that it was to prune, even if that has not happened.
+    const findKnown = (name: string) =>
+      earlier.findLast(({ services }) => Object.hasOwn(services, name))?.services[name];
     const describe = (record: ServiceRecord): [string, ReleasedService] => {
       const { name } = record;
       const { revision, settings } = readCurrentSpec(record);
       const declared = next.consent.together?.find((one) => one.name === name)?.dependsOn;
-      const dependsOn = declared?.slice() ?? readOwn(known, name)?.dependsOn;
+      const dependsOn = declared?.slice() ?? findKnown(name)?.dependsOn;
       const hasMissed = hasMissedDeploy(this.#view, name);
       const previousCode = (hasMissed ? undefined : findCode(record, findRunningSpec(record)?.revision)) ?? null;
       return [name, { revision, hash: findHash(record, revision) ?? "", settings, dependsOn, previousCode }];
