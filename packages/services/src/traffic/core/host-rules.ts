@@ -127,7 +127,12 @@ function listWays(all: readonly ServiceRecord[]): Way[] {
   // New code takes no visitors from another service before it has run, so that its failure causes no outage.
   const served = candidates.map(({ host }) => host).filter((host) => host !== undefined);
   const isFree = ({ host }: Way) => host === undefined || listEnclosing(served, host).length === 0;
-  const unproven = live.flatMap((record) => listOwnWays(record).filter((way) => !isProven(record, way)));
+  // No code has served the hosts that such a service is giving up, and the lists that covered them may be gone.
+  const isWanted = ({ wanted }: ServiceRecord, { host }: Way) =>
+    host === undefined || listEnclosing(wanted.settings.hosts, host).length > 0;
+  const listUnproven = (record: ServiceRecord) =>
+    listOwnWays(record).filter((way) => !isProven(record, way) && isWanted(record, way));
+  const unproven = live.flatMap(listUnproven);
   const ofNew = unproven.filter(isFree);
 
   const ways = new Map<string, Way>();
