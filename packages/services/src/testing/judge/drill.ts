@@ -129,6 +129,9 @@ export class Drill {
   #verifyData(volume: VolumeEntity, { found, plan }: Outcome): string {
     const { name, path } = volume;
     const { nowMs } = this.#cluster;
+    // The saved state may be two minutes old. A recovery leaves the volumes of destroyed services in their backups.
+    if (found.get(path) === undefined && nowMs - this.#model.recreatedMs <= PROMISE_MS)
+      return `${name} stays in its backups, because its service is still destroyed`;
     const reachedMs = this.#ledger.findLastTime(path, found.get(path)) ?? -Infinity;
     const shownMs = volume.recoverableMs ?? 0;
     const evidence = `${name} lacks ${Math.round((shownMs - reachedMs) / 1_000)} s of what its status has promised:\n${plan}`;

@@ -221,8 +221,12 @@ export class HostCheck implements Check {
   #verifyRetained({ command, before }: Typed, now: Observation): void {
     const earlier = visit(before.table?.ingress?.hosts);
     const hostless = command.file.filter(({ keys }) => keys.host === undefined).map(({ name }) => name);
+    const listed = command.file.flatMap(({ keys }) => keys.from ?? []);
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
       const last = earlier.get(visitor);
+      // The deploy itself may have admitted that address.
+      const isListed = visitor.split(" ").some((word) => listed.includes(word));
+      if (isListed && earlier.get(visitor.replace("nobody", "ann"))?.isAdmitted === false) continue;
       const wasRefused = last?.service === service && !last.isAdmitted;
       const isIntruder = isAdmitted && wasRefused && visitor.startsWith("nobody") && hostless.includes(service);
       demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches ${service}, which has kept its host`);

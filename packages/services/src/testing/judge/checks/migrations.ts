@@ -63,8 +63,11 @@ export class MigrationCheck implements Check {
     demand(schema === migration.version, "effect", `the rows still have the schema of migration ${schema}`);
   }
 
-  learn(): void {
+  learn({ now }: Rest): void {
     this.#isRestoringVolume = false;
+    // A revert may have removed the replica that has started last.
+    for (const { service, version, kind } of now.units)
+      if (kind === "server" && isServing(now, service)) this.#lastRun.set(service, version);
     for (const [service, version] of this.#lastRun) {
       this.#lastServed.set(service, version);
       this.#fallbacks.set(service, version);
@@ -96,6 +99,9 @@ export class MigrationCheck implements Check {
     const isStarting = pending?.version === this.#ledger.readSchema();
     for (const { name, version } of this.#model.latest.values())
       if (isStarting || !file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
+    // That includes a service which a failed deploy was to prune.
+    for (const [name, version] of this.#fallbacks)
+      if (before.services.has(name) && !this.#model.latest.has(name)) this.#allow(name, version, migration.version);
   }
 
   #migrate(schema: number): void {

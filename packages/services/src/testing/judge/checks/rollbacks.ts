@@ -65,7 +65,9 @@ const describeOtherRules = ({ table }: Observation, name: string): string =>
 function isNarrower(now: Observation, seen: Observation, name: string): boolean {
   // A port that has moved to another service is still open.
   const open = [...now.services.keys()].flatMap((one) => listOpenPorts(now, one));
-  if (listOpenPorts(seen, name).some((port) => !open.includes(port))) return true;
+  // The file of that time had already closed a port that was only retained.
+  const isRetained = seen.services.get(name)?.amendments?.some((note) => note.includes("still has port")) === true;
+  if (!isRetained && listOpenPorts(seen, name).some((port) => !open.includes(port))) return true;
   // A host that was added since stays, and may pass its lists on. That is not a kept restriction.
   if (listHosts(now) !== listHosts(seen)) return false;
   const verdicts = visit(now.table?.ingress?.hosts);
