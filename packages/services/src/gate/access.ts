@@ -21,6 +21,7 @@ import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./ex
 import { checkHiddenPaths } from "./hidden-paths.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import { keepNetworksInternal } from "./internal-networks.ts";
+import { checkJoinedNetworks } from "./joined-networks.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { protectOldCode } from "./old-code.ts";
@@ -36,7 +37,12 @@ export function keepAccessRestricted(next: NextState): void {
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
   protectOldCode(next);
   checkRemovedDependencies(next);
-  if (differences.length === 0 && next.listOrphans().length === 0) return;
+  if (differences.length > 0 || next.listOrphans().length > 0) keepWaysRestricted(next, differences);
+  checkJoinedNetworks(next);
+}
+
+/** @throws ServiceError */
+function keepWaysRestricted(next: NextState, differences: readonly Difference[]): void {
   checkNotCutOff(next);
   keepNetworksInternal(next, differences);
   if (next.author === "deploy") checkHiddenPaths(next);
