@@ -84,6 +84,8 @@ export const Spec = z.object({
   runtime: Runtime,
   settings: Settings,
   hasVolumes: z.boolean(),
+  /** Set if its only volumes are empty directories that keep it next to other services. Missing in version 0.6.0. */
+  isOnlyPinned: z.literal(true).optional(),
   /** The local volumes to which its first replica writes. Missing if there are none, and in version 0.6.0. */
   writes: z.array(z.string()).optional(),
   /** The volumes to which its first replica writes, if it has `Pin=false`. Missing in version 0.6.0. */

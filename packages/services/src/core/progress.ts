@@ -5,6 +5,9 @@ import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records
 export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
   phase === "paused" && failure?.data === "starting";
 
+/** Reports whether the code of a spec can change data in a local volume. */
+export const hasData = ({ hasVolumes, isOnlyPinned }: Spec): boolean => hasVolumes && isOnlyPinned !== true;
+
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
 export function findRunningSpec(record: ServiceRecord): Spec | undefined {
   const { phase, failure, wanted, good, lastRun, served, after } = record;
@@ -14,7 +17,7 @@ export function findRunningSpec(record: ServiceRecord): Spec | undefined {
   // A failed deploy that is not reverted leaves its replicas where they are.
   const hasStayed =
     !wanted.runtime.isJob &&
-    (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
+    (phase === "failed" || (phase === "paused" && hasData(wanted) && failure?.unit !== undefined));
   return hasStayed && failure?.data !== "starting" ? wanted : (served ?? good);
 }
 

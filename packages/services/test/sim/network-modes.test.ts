@@ -43,3 +43,26 @@ it("does not roll a service without a network back into that of another containe
   await deploy([{ ...WEB, version: 2, network: "none" }]);
   await expect(user.call("rollbackProject", {}, "shop")).rejects.toThrow("would have a network again");
 });
+
+it("reverts a service whose only volume keeps it next to another one", async () => {
+  const { user, deploy } = await start();
+  const pinned = { ...LISTENING, text: "StateDirectory=rkt/projects/.pins/shop.web" };
+  await deploy([pinned]);
+  const worker: FileService = { ...WEB, name: "worker", after: ["web"], behaviour: "fail" };
+  await deploy([{ ...pinned, version: 2 }, worker], { isAtomic: true });
+  expect(await user.listRunning("web")).toEqual(["v1"]);
+});
+
+it("never makes the earlier code of a service public through the network that it has joined", async () => {
+  const { user, deploy } = await start();
+  const hosts = [{ host: "shop.example", prefix: "" }];
+  const open: FileService = { ...WEB, name: "vpn", network: "bridge", ports: [{ port: 80, isHttp: true }], hosts };
+  const closed = { ...open, logins: [{ user: "ann", hash: `{SHA}${"a".repeat(27)}=` }] };
+  const joined: FileService = { ...WEB, network: "none", text: "[Unit]\nJoinsNamespaceOf=shop-vpn@1.service" };
+  const fixed = { ...joined, version: 2 };
+  await deploy([closed, joined]);
+  await expect(deploy([open, fixed])).rejects.toThrow("the old version of shop-web would be public at shop.example");
+  await deploy([closed, fixed]);
+  await deploy([open, fixed]);
+  await expect(user.call("rollback", { revision: 1 }, "shop-web")).rejects.toThrow("would be public at shop.example");
+});

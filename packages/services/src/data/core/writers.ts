@@ -2,7 +2,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { readContainerFacts } from "@keelson/service-records/core";
 import { nameInProject, replicaUnit } from "@keelson/service-records/schemas";
 import { startCommands, type UnitOption } from "@keelson/unit";
-import { wantsReplicas } from "../../core/progress.ts";
+import { hasData, wantsReplicas } from "../../core/progress.ts";
 import { type Proposal, requirementsOf } from "../../core/proposal.ts";
 import { listVolumes, overlap } from "./volumes.ts";
 
@@ -49,7 +49,7 @@ export function findRivals(view: ServiceView, proposal: Proposal): Rival[] {
 function findIdleRivals(view: ServiceView, proposal: Proposal): Rival[] {
   const present = view.get("service", proposal.name);
   // It is not known what a spec of version 0.6.0 writes to, so nothing counts as new.
-  if (present?.wanted.hasVolumes === true && present.wanted.writes === undefined) return [];
+  if (present !== undefined && hasData(present.wanted) && present.wanted.writes === undefined) return [];
   const gained = listLocalWrites(proposal).filter((path) => present?.wanted.writes?.includes(path) !== true);
   if (gained.length === 0) return [];
   const rivals: Rival[] = [];

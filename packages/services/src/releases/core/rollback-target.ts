@@ -5,7 +5,7 @@ import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from 
 import { findHash, listDeployments, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listNeeded } from "../../core/graph.ts";
 import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
-import { wantsReplicas } from "../../core/progress.ts";
+import { hasData, wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration } from "../../core/revisions.ts";
 import { explainMisfit } from "../../gate/fit.ts";
@@ -258,7 +258,7 @@ export class RollbackTargets {
     const record = this.#findRecord(name);
     const code = record && findReleasedCode(record, state);
     if (record === undefined || code === undefined || hasRun(record, code)) return false;
-    return hasFailed(record, code) || (record.wanted.hasVolumes && wantsReplicas(record));
+    return hasFailed(record, code) || (hasData(record.wanted) && wantsReplicas(record));
   }
 
   #fits(name: string, state: State): boolean {

@@ -5,7 +5,7 @@ import { FLEET_SECTION, hashOptions } from "@keelson/unit";
 import { type Proposal, readMachineMetadata, requirementsOf } from "../../core/proposal.ts";
 import { listPublished } from "../../core/published-ports.ts";
 import { findDatabase, findSharedDatabase } from "../../data/core/databases.ts";
-import { listUnnamedTargets } from "../../data/core/volumes.ts";
+import { isData, listUnnamedTargets } from "../../data/core/volumes.ts";
 import { listLocalWrites, listWrites } from "../../data/core/writers.ts";
 
 type UnitFile = Pick<Proposal, "options"> & { readonly runtime?: Runtime };
@@ -31,6 +31,7 @@ export function specOf(proposal: Proposal, revision: number): Spec {
     runtime,
     settings,
     hasVolumes: volumes !== undefined,
+    isOnlyPinned: (volumes?.some(isData) === false && listUnnamedTargets(proposal).length === 0) || undefined,
     writes: writes.length === 0 ? undefined : writes,
     unpinned: isPinned === false ? listWrites(proposal) : undefined,
     joinsNetwork: runtime.network === "none" ? joinsNetwork : undefined,

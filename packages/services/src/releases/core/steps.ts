@@ -5,7 +5,7 @@ import { listArchives } from "@keelson/service-records/core";
 import { contentsOf, type HistoryEntry, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { listPinnedRevisions } from "../../core/catalog.ts";
 import { differsInCompose, findOlderFallback, leaveOlderAtomic } from "../../core/older-versions.ts";
-import { isWaitingForData } from "../../core/progress.ts";
+import { hasData, isWaitingForData } from "../../core/progress.ts";
 import type { Change, Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry } from "../../core/revisions.ts";
 import { hasStoppedReplica } from "../../core/units.ts";
@@ -197,6 +197,6 @@ export function liftStop({ next }: Edit, name: string): string[] {
   if (isStopped !== true) return [];
   next.update(name, { isStopped: undefined, ended: undefined, tick: undefined });
   // The old replicas that `--no-revert` had left running are gone, so another failure would leave none.
-  if (phase === "paused" && !wanted.hasVolumes) next.update(name, { mayRevert: true });
+  if (phase === "paused" && !hasData(wanted)) next.update(name, { mayRevert: true });
   return ["start"];
 }

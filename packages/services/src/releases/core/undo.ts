@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Failure, ServiceRecord, Spec } from "@keelson/service-records/schemas";
-import { wantsReplicas } from "../../core/progress.ts";
+import { hasData, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasRun } from "../../core/revisions.ts";
 import { listUsedBy } from "../../data/core/unnamed.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
@@ -20,8 +20,8 @@ export function explainIrreversible(
   if (before === undefined) return "it has no earlier revision";
   if (wanted.runtime.isJob && wanted.settings.schedule === undefined) return "a job that has run cannot be undone";
   const unnamed = [...listStoredVolumes(view, name), ...listUsedBy(view, service, before.revision)];
-  const hasData = wanted.hasVolumes || before.hasVolumes || unnamed.length > 0;
-  if (hasData) return "the new revision may have changed the data in its volumes";
+  const mayHaveWritten = hasData(wanted) || hasData(before) || unnamed.length > 0;
+  if (mayHaveWritten) return "the new revision may have changed the data in its volumes";
   // It was accepted without replicas, and a revert has no fallback if it fails.
   const isUntried = !hasRun(service, findCode(service, before.revision));
   if (isUntried && wantsReplicas(service)) return "its earlier revision has never run";

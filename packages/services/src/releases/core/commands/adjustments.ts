@@ -1,9 +1,11 @@
 // Scaling, restarts, starts and new secrets. They change what is kept beside a service's code, so they make no release,
 // and they continue a deploy that is under way instead of replacing it. Each gets the service as it is stored now.
+
 import { type Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { findDeployment, isOpen, listStoredReleases, nameRelease, readOwn } from "../../../core/catalog.ts";
+import { hasData } from "../../../core/progress.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { isMigration } from "../../../core/revisions.ts";
 import { NextState } from "../../../gate/next-state.ts";
@@ -72,7 +74,7 @@ function hasNothingToInspect(view: ServiceView, name: string, replicas: number):
   // It has waited for a service that has failed, so only its old code runs.
   if (present.after.length > 0) return true;
   // As after a stop, the old replicas that were left running are gone, so another failure would leave none.
-  return replicas === 0 && present.failure?.unit !== undefined && !present.wanted.hasVolumes;
+  return replicas === 0 && present.failure?.unit !== undefined && !hasData(present.wanted);
 }
 
 function scaleFallbacks(next: NextState, name: string, replicas: number): void {

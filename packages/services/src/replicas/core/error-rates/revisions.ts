@@ -1,4 +1,5 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { hasData } from "../../../core/progress.ts";
 import { isProven, type Observation, type Replica } from "../rollout/model.ts";
 import { describeExcess, findExcess, isMostlyFailing, sumCounts } from "./compare.ts";
 import { isSameReplica, type PublishedReport } from "./reports.ts";
@@ -25,7 +26,7 @@ export function compareRevisions(
   if (excess === undefined || worst === undefined) return undefined;
   const company = suspects.length > 1 ? "and the other new replicas " : "";
   const reason = `${company}${describeExcess(excess, `revision ${good.revision}`)}; if that is intended, set CheckErrorRate=false`;
-  const data = wanted.hasVolumes ? "changed" : undefined;
+  const data = hasData(wanted) ? "changed" : undefined;
   return { failure: { unit: worst.unit, machineId: worst.machineId, reason, data }, isOngoing: excess.isOngoing };
 }
 

@@ -1,4 +1,5 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { hasData } from "../../../core/progress.ts";
 import { findCode, hasRun } from "../../../core/revisions.ts";
 import { CONFIRM_MS } from "../error-rates/compare.ts";
 import { noteEnds } from "./ends.ts";
@@ -79,7 +80,7 @@ function judgeErrorRate({ record, errorRate }: Observation, { failingMs = 0 }: T
   if (errorRate === undefined) return undefined;
   if (failingMs < CONFIRM_MS) return act(record);
   if (!errorRate.isOngoing) return undefined;
-  const failing = record.wanted.hasVolumes ? { ...record, mayRevert: false, served: record.wanted } : record;
+  const failing = hasData(record.wanted) ? { ...record, mayRevert: false, served: record.wanted } : record;
   return act(advance(failing, "fail", errorRate.failure));
 }
 
