@@ -30,7 +30,10 @@ export function keepCodeOnItsData(next: NextState): void {
     const isWaiting = after.after.length > 0;
     if (isWaiting && (next.author === "controller" || hasSameWantedCode(before, after))) continue;
     if (next.author === "controller" && !isRecorded(next.view, after)) continue;
-    const reason = explainMisfit(next.view, after, after.wanted.revision, isWaiting ? findComingSpec : findRunningSpec);
+    const reason = explainMisfit(next.view, after, after.wanted.revision, {
+      findSpec: isWaiting ? findComingSpec : findRunningSpec,
+      countsRestores: next.author === "command",
+    });
     if (reason === undefined) continue;
     if (next.author === "command")
       throw new ServiceError(
@@ -106,12 +109,18 @@ function asksForOtherCode(before: ServiceRecord | undefined, after: ServiceRecor
 const isRecorded = (view: ServiceView, { wanted }: ServiceRecord): boolean =>
   wanted.release !== undefined && findRelease(view, wanted.runtime.project, wanted.release) !== undefined;
 
+interface FitOptions {
+  readonly findSpec?: FindSpec;
+  /** Whether a restore that has undone a migration is a reason. The user has accepted that for the code of its time. */
+  readonly countsRestores?: boolean;
+}
+
 /** Returns why a revision of a service may not fit the present data, or undefined if it does. */
 export function explainMisfit(
   view: ServiceView,
   service: ServiceRecord,
   revision: number,
-  findSpec: FindSpec = findRunningSpec,
+  { findSpec = findRunningSpec, countsRestores = false }: FitOptions = {},
 ): string | undefined {
   const code = findCode(service, revision);
   const releases = listStoredReleases(view, service.wanted.runtime.project);
@@ -131,6 +140,7 @@ export function explainMisfit(
     candidates.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
   const misfit = needed.find((migration) => !fits(migration, [...own, ...following]));
   if (misfit !== undefined) return `it has never run with the migration that ${misfit.name} has last completed`;
+  if (!countsRestores) return undefined;
   // Only the code from before a migration fits the data from before it.
   const isOlder = (migration: ServiceRecord) => own.some((one) => !hasPresentForm(releases, one, migration, findSpec));
   const undone = needed.find((migration) => isUndone(view, migration, releases.at(-1)) && !isOlder(migration));

@@ -264,7 +264,7 @@ export class RollbackTargets {
   #fits(name: string, state: State): boolean {
     const record = this.#findRecord(name);
     if (record === undefined || this.#isMigration(record, state) || !this.#differs(name, state)) return true;
-    return explainMisfit(this.#view, record, state.revision) === undefined;
+    return explainMisfit(this.#view, record, state.revision, { countsRestores: true }) === undefined;
   }
 
   /** Returns the revision of a state, unless it has expired or its number now belongs to another one. */
