@@ -27,9 +27,12 @@ function listStaying({ command, before }: Typed): string[] {
   return command.file.flatMap(({ keys }) => keys.host ?? []).filter((place) => urls.includes(`http://${place}`));
 }
 
-function withPresentHosts(service: Service, { table }: Observation): Service {
-  const own = table?.ingress?.hosts.filter((rule) => unqualify(rule.service) === service.name) ?? [];
-  const host = own.map((rule) => rule.host + rule.prefix);
+function listPlaces({ table }: Observation, name: string): string[] {
+  const own = table?.ingress?.hosts.filter((rule) => unqualify(rule.service) === name) ?? [];
+  return own.map((rule) => rule.host + rule.prefix);
+}
+
+function withHosts(service: Service, host: string[]): Service {
   return { ...service, keys: { ...service.keys, host, admin: undefined } };
 }
 
@@ -57,6 +60,8 @@ export class HostCheck implements Check {
   readonly #refused = new Map<string, Set<string>>();
   /** Whether each visitor was admitted at the last rest at which any service had the path. */
   readonly #lastVerdicts = new Map<string, boolean>();
+  /** The hosts and paths of each service at the last rest at which it had a replica. */
+  readonly #lastPlaces = new Map<string, string[]>();
 
   /** The hosts and paths that stay in the file, while a deploy is the only command. */
   #staying: string[] = [];
@@ -87,7 +92,11 @@ export class HostCheck implements Check {
     // A path that still has its own users already inherits the new addresses, and the other way round.
     for (const service of command.file) this.#invite(combineRules([service], before).filter(hasList));
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
-    const onPresentHosts = command.file.map((service) => withPresentHosts(service, before));
+    const onPresentHosts = command.file.map((service) => withHosts(service, listPlaces(before, service.name)));
+    // A service without replicas has the hosts at which it has last served again while it starts.
+    const idle = command.file.filter(({ name }) => !isServing(before, name));
+    const onLastHosts = idle.map((service) => withHosts(service, this.#lastPlaces.get(service.name) ?? []));
+    this.#invite(onLastHosts.flatMap(listRules).filter(hasList));
     this.#invite(combineRules(onPresentHosts, before).filter(hasList));
     this.#invite(listRenamedPaths(command.file, before).filter(hasList));
     const withAdmin = onPresentHosts.map((one, i) => ({
@@ -157,6 +166,8 @@ export class HostCheck implements Check {
       this.#lastVerdicts.set(visitor, isAdmitted);
       if (!isAdmitted) this.#listRefused(service).add(visitor);
     }
+    for (const [name, { wanted }] of listServers(now))
+      if (wanted > 0) this.#lastPlaces.set(name, listPlaces(now, name));
     // The deploy of a service that is paused or has no replicas may go on later.
     if (listServers(now).every(([name]) => isServing(now, name))) this.#invited.clear();
   }
