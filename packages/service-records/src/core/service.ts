@@ -102,6 +102,8 @@ export const Spec = z.object({
   /** Why a deploy starts no surge replica. */
   noSurge: z.string().optional(),
   machineMetadata: z.record(z.string(), z.array(z.string())),
+  /** The value of `MachineID=` for its first replica. Missing in version 0.6.0. */
+  machineId: z.string().optional(),
   /** The ports that its unit file opens on the machines of its replicas. Missing in version 0.6.0. */
   published: z.array(PublishedPort).optional(),
   amendments: Amendments.optional(),

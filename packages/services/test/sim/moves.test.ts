@@ -46,6 +46,17 @@ it("moves everything that is tied to a volume, and deletes the old copy after a 
   expect(sim.disks.directories.size).toBe(2);
 });
 
+it.each([
+  ["MachineMetadata=zone=a", "metadata"],
+  ["MachineID=m1", "does not match"],
+])("refuses a machine on which a service without replicas and with %s could not start", async (line, reason) => {
+  const service = { ...DATABASE, text: `[X-Fleet]\n${line}` };
+  const { sim, move, where } = await start(service);
+  await sim.complete({ ...service, replicas: 0 });
+  expect(where()).toBe("");
+  await expect(move("m4")).rejects.toThrow(new RegExp(`db@1 cannot run on m4: .*${reason}`));
+});
+
 it("refuses a machine that does not fit, before it stops anything", async () => {
   const { sim, fleet, move } = await start({ ...DATABASE, text: "[X-Fleet]\nMachineMetadata=zone=a" });
   await fleet.drive(fleet.writer.setCordon("m2", "operator", "cordon"));

@@ -5,6 +5,7 @@ import type { StoredLocation, VolumeRecord } from "@keelson/service-records/sche
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { overlap } from "../../data/core/volumes.ts";
+import { listIdleJobs } from "./idle-users.ts";
 import type { Situation } from "./transaction.ts";
 import { formatName, formatUnit, type Group, listVolumesOn } from "./usage.ts";
 
@@ -74,7 +75,10 @@ export function explainUnfit(view: ServiceView, group: Group, targetId: MachineI
   const isMoving = (unit: string) => group.units.includes(unit);
   const { waiting } = reconcile({
     ...cluster,
-    jobs: cluster.jobs.map((job) => (isMoving(job.name) ? { ...job, target: undefined } : job)),
+    jobs: [
+      ...cluster.jobs.map((job) => (isMoving(job.name) ? { ...job, target: undefined } : job)),
+      ...listIdleJobs(view, group),
+    ],
     pins: new Map(
       [...view.fleet.pins()].map(([unit, pin]) => [unit, isMoving(unit) ? { ...pin, machineId: targetId } : pin]),
     ),

@@ -22,7 +22,7 @@ export function hashWithoutSecrets({ options, runtime }: UnitFile): string {
 
 export function specOf(proposal: Proposal, revision: number): Spec {
   const { runtime, settings } = proposal;
-  const { volumes, reserve, ports, isPinned } = requirementsOf(proposal);
+  const { volumes, reserve, ports, isPinned, machineId } = requirementsOf(proposal);
   const isChecked = proposal.container?.hasHealthCheck === true || runtime.healthPath !== undefined;
   const writes = listLocalWrites(proposal);
   const joinsNetwork = proposal.options.some(({ name }) => name === "JoinsNamespaceOf");
@@ -41,6 +41,7 @@ export function specOf(proposal: Proposal, revision: number): Spec {
     reserve,
     noSurge: whyNoSurge(proposal),
     machineMetadata: readMachineMetadata(proposal),
+    machineId,
     published: listPublished(ports, proposal.container),
     amendments: proposal.amendments,
   };
