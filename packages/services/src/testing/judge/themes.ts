@@ -61,6 +61,7 @@ export const THEMES: readonly Theme[] = [
   { traits: ["secrets", "failures"], steps: ["deploy", "deploy", "secret", "secret", "restart"] },
   { traits: ["migrations", "secrets"], steps: ["deploy", "deploy and regret", "deploy and regret", "secret"] },
   { traits: ["migrations", "membership", "failures"], steps: ["deploy", "deploy", "run", "run", "stop", "scale"] },
+  { traits: ["migrations", "membership"], steps: ["deploy", "deploy", "deploy", "rollback"] },
   {
     traits: ["migrations", "volumes"],
     steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo", "disaster"],

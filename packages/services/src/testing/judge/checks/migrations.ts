@@ -72,6 +72,9 @@ export class MigrationCheck implements Check {
       this.#lastServed.set(service, version);
       this.#fallbacks.set(service, version);
     }
+    // A service that has gone does not serve during the next migration.
+    for (const versions of [this.#lastRun, this.#lastServed, this.#fallbacks])
+      for (const service of versions.keys()) if (!now.services.has(service)) versions.delete(service);
   }
 
   #acceptDeploy({ command, before, wasAtRest }: Typed): void {
