@@ -592,10 +592,13 @@ it("asks for the number of a release after a rollback has failed halfway", async
 describe("a rollback to a volume that the user has given up needs --force", () => {
   const store = (name: string, version = 1) => ({ name, version, replicas: 1, mounts: { "/data": name } });
   const pg = store("pg");
+  const reader = (name: string) => ({ ...store(name, 2), mounts: { "/data": "db:ro" } });
   it.for([
     ["of a pruned database", [store("db"), web(1)], [pg, web(2)]],
     ["whose successor has run beside it", [store("db"), pg, web(1)], [pg, web(2)]],
     ["of a service that now has none", [store("db")], [pg, { name: "db", version: 2, replicas: 1 }]],
+    ["that another service still reads", [store("db"), web(1)], [pg, reader("import"), web(2)]],
+    ["that its service now only reads", [store("db")], [pg, reader("db")]],
   ] as const)("for one %s", async ([, first, second]) => {
     const { user, finish, rollBack } = await start([...first]);
     await finish(user.deploy(second, { isPruning: true, forgetData: ["db"] }));

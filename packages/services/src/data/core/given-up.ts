@@ -32,26 +32,38 @@ export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, optio
 function isCurrent(view: ServiceView, service: string, { path, isWritable }: Volume, options: DataOptions): boolean {
   const { orphans = [], together = [] } = options;
   const users = listPresentUsers(view, path, options);
-  // A reader and a pruned service rely on the others.
-  if (!isWritable || view.listedService(service) === undefined) return users.length > 0;
+  if (!isWritable) return users.length > 0;
+  // A volume that is only read, perhaps for an import, has stopped following the project's data.
+  const writers = users.filter((user) => !onlyReads(user, path));
+  if (writers.length === 0) return false;
+  // A pruned service relies on the others.
+  if (view.listedService(service) === undefined || users.some(({ name }) => name === service)) return true;
   // A service that has given the volume up has written elsewhere, even if a backup job still mounts it.
-  const isHandingBack = (user: string) => {
-    const earlier = together.find(({ name }) => name === user);
-    return earlier === undefined ? orphans.includes(user) : !mounts(user, earlier.options, path);
-  };
-  return users.some((user) => user === service || isHandingBack(user));
+  return writers.some(({ name }) => {
+    const earlier = together.find((one) => one.name === name);
+    return earlier === undefined ? orphans.includes(name) : listMounts(earlier, path).length === 0;
+  });
 }
 
-const mounts = (service: string, options: Proposal["options"], volume: string): boolean =>
-  listVolumes(options, replicaUnit(service, 1)).some(({ path }) => overlap(path, volume));
+/** A service or a plain unit, with its unit file. */
+type User = Pick<Proposal, "name" | "options">;
 
-function listPresentUsers(view: ServiceView, path: string, { current }: DataOptions): string[] {
+const listMounts = ({ name, options }: User, volume: string): Volume[] =>
+  listVolumes(options, replicaUnit(name, 1)).filter(({ path }) => overlap(path, volume));
+
+function onlyReads(user: User, volume: string): boolean {
+  const mounts = listMounts(user, volume);
+  return mounts.length > 0 && mounts.every(({ isWritable }) => !isWritable);
+}
+
+function listPresentUsers(view: ServiceView, path: string, { current }: DataOptions): User[] {
   const units = Array.from(view.fleet.units()).filter(({ requirements }) =>
     requirements.volumes?.some((one) => overlap(one, path)),
   );
+  const running = units.map(({ name, options }) => ({ name: parseReplicaUnit(name)?.service ?? name, options }));
   // A stopped service has no units.
-  const files = [...(current ?? [])].filter(([service, { options }]) => mounts(service, options, path));
-  return [...units.map(({ name }) => parseReplicaUnit(name)?.service ?? name), ...files.map(([service]) => service)];
+  const files = Array.from(current ?? [], ([name, { options }]) => ({ name, options }));
+  return [...running, ...files.filter((file) => listMounts(file, path).length > 0)];
 }
 
 /** Refuses a return to `Pin=false`, because the service would leave its data at the next move. @throws ServiceError */
