@@ -43,3 +43,16 @@ it.each([
   const loss = explainLoss({ unit: "web@1.service", path: NAMED }, layout, { ...mount(target), dataDirectory });
   expect(loss ?? "nothing is lost").toContain(reason);
 });
+
+it("recognizes an image that declares a new volume inside a directory of the host", () => {
+  const unit = "web@1.service";
+  const bind = (version: number, declared: string[]) => {
+    const proposal = proposalOf({ version, image: `db:${version}`, declared, mounts: { "/data": "db" } });
+    const options = proposal.options.map((one) => ({ ...one, value: one.value.replace(NAMED, "/srv/db") }));
+    return { ...proposal, options };
+  };
+  const explain = (declared: string[]) =>
+    explainLoss({ unit, path: "/srv/db" }, readLayout(bind(1, declared), unit), bind(2, ["/data/db"]));
+  expect(explain([])).toBe("would be partly hidden by an empty volume at /data/db");
+  expect(explain(["/data/db"])).toBeUndefined();
+});

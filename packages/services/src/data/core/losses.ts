@@ -64,6 +64,9 @@ function explainChangedMounts({ unit, path }: Volume, before: Layout | undefined
     const added = dropped && [...is.difference(was)].find((one) => overlap(one, dropped) || unmounted.includes(one));
     if (added) return `may not be found, since the image now keeps its data in ${added} instead of ${dropped}`;
     const known = before?.targets ?? [];
+    const isNewImage = before?.image !== after.image;
+    const inner = unmounted.find((one) => isWithin(one, from) && !known.includes(one) && !was.has(one));
+    if (isNewImage && inner !== undefined) return `would be partly hidden by an empty volume at ${inner}`;
     const cover = listVolumes(after.options, unit).find(
       ({ target = "", path: source }) =>
         isWithin(target, from) && !known.includes(target) && source !== path + target.slice(from.length),
