@@ -31,8 +31,10 @@ it("does not start a database on a volume that its predecessor gives up in the s
   await expect(shop.deploy(file, { forgetData: ["shop_db"] })).rejects.toThrow("would not stop first");
 });
 
-it("asks before a restore starts earlier code on a migrated database that has no backups", async () => {
-  const db = { backup: false } as const;
+it.each([
+  ["Backup=false", { backup: false }],
+  ["Pin=false", { text: "[X-Fleet]\nPin=false" }],
+] as const)("asks before a restore starts earlier code on a migrated database with %s", async (_, db) => {
   const { shop, pass, now } = await start(db);
   const atMs = now();
   await pass(1);

@@ -52,8 +52,11 @@ export const findProject = (view: ServiceView, volume: VolumeRecord): string | u
   listOwners(view, volume)[0]?.wanted.runtime.project;
 
 /** Returns the services that use a volume, and the services that need those, directly or through others. */
-export function listDependents(view: ServiceView, volume: VolumeRecord): ServiceRecord[] {
-  const owners = listOwners(view, volume);
+export const listDependents = (view: ServiceView, volume: VolumeRecord): ServiceRecord[] =>
+  listWithClients(view, listOwners(view, volume));
+
+/** Returns some services, and those that need them, directly or through others. */
+export function listWithClients(view: ServiceView, owners: readonly ServiceRecord[]): ServiceRecord[] {
   const declared = [...new Set(owners.map(({ wanted }) => wanted.runtime.project))].flatMap((project) =>
     Object.entries(listStoredReleases(view, project).at(-1)?.services ?? {}),
   );

@@ -30,7 +30,7 @@ const listWritten = (file: readonly UnitOption[], unit: string) =>
   listVolumes(file, unit).filter(({ isWritable }) => isWritable);
 
 /** Returns the volumes to which the first replica of a service writes. */
-export const listWrites = ({ name, options }: Proposal): string[] =>
+export const listWrites = ({ name, options }: Pick<Proposal, "name" | "options">): string[] =>
   listWritten(options, replicaUnit(name, 1)).map(({ path }) => path);
 
 /** See `Spec.writes`. */

@@ -165,7 +165,7 @@ export function checkRelease(
   const ofRedirect = explainBrokenRedirect(view, restore.project, [...untouched, ...records]);
   if (ofRedirect !== undefined && !isForced)
     throw new ServiceError(`${ofRedirect}. Add --force, and deploy the earlier files afterwards`);
-  const migrated = describeMigratedSince(view, restore);
+  const migrated = describeMigratedSince(view, restore, files.saved);
   if (migrated.length > 0 && !isForced)
     throw new ServiceError(`${migrated.join(". ")}. Add --force to accept that, or restore single volumes`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));

@@ -3,13 +3,24 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ProjectRestore, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
-import { findProject, findSpecOfData, listDependents, listOwners } from "../../backups/core/code.ts";
+import { findProject, findSpecOfData, listOwners, listWithClients } from "../../backups/core/code.ts";
 import { formatName } from "../../backups/core/usage.ts";
 import { findHash, readOwn } from "../../core/catalog.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { isMigration } from "../../core/revisions.ts";
+import { overlap } from "../../data/core/volumes.ts";
+import { listWrites } from "../../data/core/writers.ts";
 
-/** Returns a sentence for each such volume. */
-export function describeMigratedSince(view: ServiceView, restore: ProjectRestore): string[] {
+type File = Pick<Proposal, "name" | "options" | "runtime">;
+
+/** A volume that a restore leaves alone, and the services that use it. */
+interface Unsaved {
+  readonly name: string;
+  readonly owners: readonly ServiceRecord[];
+}
+
+/** Returns a sentence for each such volume. `saved` has the services of the release that returns. */
+export function describeMigratedSince(view: ServiceView, restore: ProjectRestore, saved: readonly File[]): string[] {
   const { project, release = "", atMs, choices, kind } = restore;
   if (kind === "undo") return [];
   const { services = {} } = view.get("saved", release) ?? {};
@@ -25,9 +36,24 @@ export function describeMigratedSince(view: ServiceView, restore: ProjectRestore
     if (spec === undefined || !isMigration(spec)) return false;
     return findHash(record, spec.revision) !== readOwn(services, record.name)?.hash;
   };
-  return [...view.all("volume").values()].filter(stays).flatMap((volume) => {
-    const migration = listDependents(view, volume).find(hasRunSince);
+  const recorded = [...view.all("volume").values()].filter(stays);
+  const unsaved: Unsaved[] = [
+    ...recorded.map((volume) => ({ name: formatName(volume), owners: listOwners(view, volume) })),
+    ...saved.flatMap((file) => listUnrecorded(view, file)),
+  ];
+  const sentences = unsaved.flatMap(({ name, owners }) => {
+    const migration = listWithClients(view, owners).find(hasRunSince);
     if (migration === undefined) return [];
-    return `the volume ${formatName(volume)} has no backup of that time, and the earlier code may not understand what ${migration.name} has done to it since`;
+    return `the volume ${name} has no backup of that time, and the earlier code may not understand what ${migration.name} has done to it since`;
   });
+  return [...new Set(sentences)];
+}
+
+/** A volume on shared storage or with `Pin=false` is on no particular machine, and has no record. */
+function listUnrecorded(view: ServiceView, file: File): Unsaved[] {
+  const owner = view.listedService(file.name);
+  if (owner === undefined || file.runtime.isJob) return [];
+  const records = [...view.all("volume").values()];
+  const paths = listWrites(file).filter((path) => !records.some((volume) => overlap(volume.path, path)));
+  return paths.map((path) => ({ name: formatName({ path }), owners: [owner] }));
 }
