@@ -63,7 +63,7 @@ it.each<Case>([
   ["volumes: [{type: tmpfs, target: /t, tmpfs: {size: 1m, mode: 0700}}]", "Tmpfs=/t:size=1m,mode=700"],
   ["volumes: [{type: tmpfs, target: /t, tmpfs: {mode: '1777'}}]", "Tmpfs=/t:mode=1777"],
   volume("driver: local, driver_opts: {o: bind, device: /srv}", "Volume=/srv:/v:rw"),
-  volume("driver_opts: {device: /dev/vdb}", "Volume=shop_v.volume:/v:rw"),
+  volume("driver_opts: {type: nfs, device: 'nas:/v'}", "Volume=shop_v.volume:/v:rw"),
   secret("file: a.conf", "Secret=_secret.s,target=/run/secrets/s,uid=0,gid=0,mode=0444"),
   secret("external: {name: token}", "Secret=token,target=/run/secrets/s,uid=0,gid=0,mode=0444"),
   [
@@ -127,6 +127,9 @@ it.each<Case>([
   ["volumes: [{type: npipe, target: /a}]", "use bind, volume or tmpfs"],
   ["volumes: [v:/v]", "must define"],
   volume("name: a b", "needs a name"),
+  volume("driver_opts: {type: ext4, device: /dev/vdb}", "is not a network file system"),
+  volume("driver_opts: {type: overlay, device: overlay}", "is not a network file system"),
+  volume("driver_opts: {device: /dev/vdb}", "is not a network file system"),
   volume('driver_opts: {device: "a\\nb"}', "line break"),
   secret("environment: NONE", "which is not set"),
   secret("name: a", "needs file, environment, content or external"),

@@ -123,6 +123,10 @@ function boundPath({ project, service }: Output, node: Node, isReadOnly: boolean
   return isAbsolute(text) && !isSent ? path : `./${inProject}`.replace(/\/$/, "");
 }
 
+/** The file systems that have the same files on every machine, or that keep none. */
+const PORTABLE_TYPES =
+  /^(?:nfs4?|cifs|smb\w*|ceph|glusterfs|lustre|beegfs|gfs2|ocfs2|efs|davfs|virtiofs|9p|fuse(?:\..+)?|tmpfs|ramfs)$/;
+
 function volumeOf(out: Output, node: Node, key: string): string | undefined {
   const definition = out.project.root.peek("volumes")?.fields.get(key);
   if (definition === undefined)
@@ -137,6 +141,11 @@ function volumeOf(out: Output, node: Node, key: string): string | undefined {
   if (isExternal) out.externalVolumes.push({ name, position: definition.position });
   if (device === undefined) return (type ?? options)?.refuse("needs device in driver_opts") ?? name;
   if (/\br?bind\b/.test(options?.text ?? "")) return boundPath(out, device, false);
+  const isLocal = type === undefined ? device.text.startsWith("/dev/") : !PORTABLE_TYPES.test(type.text);
+  if (isLocal)
+    return device.refuse(
+      "is not a network file system, so the service could move away from its data: mount it on its machine, and use that directory instead of a named volume",
+    );
   // Docker takes the server of `:/export` from the options.
   const server = device.text.startsWith(":") ? (/\baddr=([^,]+)/.exec(options?.text ?? "")?.[1] ?? "") : "";
   const settings = Object.entries({

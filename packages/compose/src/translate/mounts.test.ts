@@ -76,7 +76,7 @@ it.each([
   ["v:/v:nocopy", "", "ExecStartPre=/usr/lib/rkt/rt-create volume /var/lib/rkt/volumes/shop_v 0:0"],
   [
     "v:/v:nocopy",
-    "driver_opts: {device: /dev/vdb}",
+    "driver_opts: {type: nfs, device: 'nas:/v'}",
     "RKT_IS_FILLED=1 /usr/lib/rkt/rt-create volume /var/lib/rkt/volumes/shop_v 0:0",
   ],
   ["v:/v", "driver_opts: {device: /srv, o: 'bind,ro'}", "Volume=/srv:/v:ro"],
