@@ -57,6 +57,14 @@ it.each([
   await expect(move("m4")).rejects.toThrow(new RegExp(`db@1 cannot run on m4: .*${reason}`));
 });
 
+it("asks before the undo of a move sets back the volume of another service", async () => {
+  const db = { ...DATABASE, mounts: { "/data": "rows", "/socket": "socket" } };
+  const web = { ...DATABASE, name: "web", mounts: { "/data": "uploads", "/socket": "socket" } };
+  const { sim, move } = await start(db, web);
+  await move("m3");
+  await expect(sim.submit((now) => orderUndo(now, "uploads", {}))).rejects.toThrow("rows would be set back too");
+});
+
 it("refuses a machine that does not fit, before it stops anything", async () => {
   const { sim, fleet, move } = await start({ ...DATABASE, text: "[X-Fleet]\nMachineMetadata=zone=a" });
   await fleet.drive(fleet.writer.setCordon("m2", "operator", "cordon"));

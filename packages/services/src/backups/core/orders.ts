@@ -178,7 +178,7 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   const survivors = new Set(named.flatMap((volume) => listSurvivors(situation.view, volume)));
   if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
-  if (id === undefined) requireOwnCopy(findVolumes(situation, name), named);
+  if (id === undefined) requireOwnCopy(situation.view, findVolumes(situation, name), named);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
   const others = listKnownVolumes(situation).filter((volume) =>
@@ -202,17 +202,28 @@ function requireLogOfCopy(view: ServiceView, volume: VolumeRecord, copy: OldCopy
   );
 }
 
-/** An undo takes back the last operation of all `tied` volumes. It must be one of a volume that the user has named. @throws ServiceError */
-function requireOwnCopy(named: readonly VolumeRecord[], tied: readonly VolumeRecord[]): void {
+/**
+ * An undo takes back the last operation of all `tied` volumes. The user has to confirm that for a volume which has been
+ * replaced since, or which belongs to other services.
+ *
+ * @throws ServiceError
+ */
+function requireOwnCopy(view: ServiceView, named: readonly VolumeRecord[], tied: readonly VolumeRecord[]): void {
   const findLast = (volumes: readonly VolumeRecord[]) =>
     volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
   const own = findLast(named);
-  const last = findLast(tied);
-  if (own === undefined || own.operation === last?.operation) return;
-  const others = tied.filter(({ oldCopies }) => oldCopies.at(-1) === last).map(formatName);
-  throw new ServiceError(
-    `the old copy is on another machine, so ${others.join(", ")} would be set back too, although it has been replaced since. To do that, add --id ${identifyCopy(own)}`,
-  );
+  if (own === undefined) return;
+  const users = named.flatMap((volume) => listUsers(view, volume));
+  const isReplacedSince = (volume: VolumeRecord) => findLast([volume, ...named])?.operation !== own.operation;
+  const isOfOthers = (volume: VolumeRecord) => {
+    const ofVolume = listUsers(view, volume);
+    return ofVolume.length > 0 && !ofVolume.some((unit) => users.includes(unit));
+  };
+  const others = tied.filter((volume) => isReplacedSince(volume) || isOfOthers(volume)).map(formatName);
+  if (others.length > 0)
+    throw new ServiceError(
+      `the old copy is on another machine, so ${others.join(", ")} would be set back too. To do that, add --id ${identifyCopy(own)}`,
+    );
 }
 
 /** After a restore and a move, which an update may have made, an undo could mean either. @throws ServiceError */
