@@ -10,6 +10,7 @@ import { forEachParallel } from "@keelson/types";
 import { isWaitingForVolumes } from "../backups/core/queue.ts";
 import { findCopyEndMs } from "../core/copy.ts";
 import { isOnlyPin, pinUnnamedVolumes } from "../data/core/pins.ts";
+import { awaitMounts } from "../data/core/shared-storage.ts";
 import { admit } from "../gate/gate.ts";
 import { NextState } from "../gate/next-state.ts";
 import { observeRun, type RunUnit } from "../jobs/core/observe.ts";
@@ -173,13 +174,15 @@ export class Rollouts {
     const { unit } = action;
     const unschedule: Write = { type: "delete", key: keys.target(unit) };
     switch (action.do) {
-      case "put":
+      case "put": {
+        const options = replicaOptions(revision, action.revision, action.boundTo, action.run);
         return [
-          ...unitFileWrites(keys, unit, replicaOptions(revision, action.revision, action.boundTo, action.run)),
+          ...unitFileWrites(keys, unit, awaitMounts(this.#view, unit, options)),
           { type: "put", key: keys.targetState(unit), value: "launched" },
           // The engine's reason was about the earlier unit file.
           action.isRescheduled === true ? unschedule : { type: "delete", key: keys.why(unit) },
         ];
+      }
       case "evict":
         return [unschedule];
       case "remove":

@@ -130,11 +130,15 @@ it("asks before AtMostOnce= takes a directory with data for shared storage, and 
   await expect(deploy([fenced("/srv/other")])).rejects.toThrow("add --forget-data /srv/new");
 });
 
-it("guards a volume on a device, and does not promise backups of it", async () => {
+it("guards a volume on a device, waits for its mount, and does not promise backups of it", async () => {
   const { sim, fleet, deploy } = await start({ version: 1, replicas: 1 });
   const unmount = "ExecStop=/usr/bin/umount /var/lib/rkt/volumes/rows";
   await fleet.submit("rows-volume.service", `[Service]\nExecStart=run\n${unmount}\n[X-Fleet]\nGlobal=true`);
   await deploy([NAMED]);
+  const dependencies = sim.view.fleet
+    .unit("db@1.service")
+    ?.options.filter(({ value }) => value === "rows-volume.service");
+  expect(dependencies?.map(({ name }) => name)).toEqual(["Requires", "After"]);
   expect(describeProtection(sim.view, proposalOf(NAMED))).toEqual([expect.stringContaining("rows is not backed up")]);
   await expect(deploy([{ ...NAMED, mounts: { "/data": "new" } }])).rejects.toThrow("add --forget-data rows");
 });
