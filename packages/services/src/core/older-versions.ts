@@ -186,8 +186,6 @@ export function readPreviousCode(
   // A restore has replaced the data, and a rollback runs no migration.
   if (release.cause !== undefined) return undefined;
   const listed = all.filter(({ number }) => number < release.number).map(({ services }) => readOwn(services, name));
-  // A pruned service still runs during the release that prunes it, but not during later ones.
-  if (listed.at(-1) === undefined) return undefined;
   const entries = listed.map((one) =>
     history.find(({ revision, hash }) => revision === one?.revision && hash === one.hash),
   );

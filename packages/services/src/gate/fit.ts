@@ -5,7 +5,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
-import { findDeployment, findRelease, listStoredReleases, readOwn } from "../core/catalog.ts";
+import { findDeployment, findRelease, listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
 import { listEarlier } from "../core/graph.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec, wantsReplicas } from "../core/progress.ts";
@@ -125,7 +125,8 @@ export function explainMisfit(
   const code = findCode(service, revision);
   const releases = listStoredReleases(view, service.wanted.runtime.project);
   const own = releases.filter((release) => readCode(release, service) === code);
-  const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
+  const witnessed = releases.filter((release, i) => hasExistedDuring(view, service, release, releases[i - 1]));
+  const following = witnessed.filter((release) => readPreviousCode(releases, release, service) === code);
   // A pruned service is missing from the latest release.
   const listing = releases.filter(({ services }) => Object.hasOwn(services, service.name));
   // A rollback or a restore, which has a cause, brings back the earlier dependencies.
@@ -145,6 +146,17 @@ export function explainMisfit(
   const isOlder = (migration: ServiceRecord) => own.some((one) => !hasPresentForm(releases, one, migration, findSpec));
   const undone = needed.find((migration) => isUndone(view, migration, releases.at(-1)) && !isOlder(migration));
   return undone && `a restore has returned it to before the last run of ${undone.name}`;
+}
+
+/** A release lacks the services that it prunes, but they still run during its migration. So do those of a failed prune. */
+function hasExistedDuring(
+  view: ServiceView,
+  { name }: ServiceRecord,
+  release: ReleaseRecord,
+  previous: ReleaseRecord | undefined,
+): boolean {
+  const deployment = view.get("deployment", nameRelease(release.project, release.number));
+  return [release.services, previous?.services, deployment?.orphans].some((names) => Object.hasOwn(names ?? {}, name));
 }
 
 /** Reports whether a volume of a migration, or of a service that it needs, lacks what that migration has done. */
