@@ -34,13 +34,13 @@ export function pinSharers(site: Site): PinChange[] {
 
 /** Returns undefined if the scheduler will keep the group together by itself. @throws ServiceError */
 function findMachine(site: Site, group: readonly Sharer[]): MachineId | undefined {
+  for (const sharer of group) checkUnplacedUsers(site, sharer);
   const anchors = group.flatMap((sharer) => listAnchors(site, sharer));
   const [first] = anchors;
   if (first === undefined)
     return staysTogether(site, group) ? undefined : chooseMachine(site, group, listFitting(site, group));
   const common = first.machines.filter((id) => anchors.every(({ machines }) => machines.includes(id)));
   if (common.length === 0) throw refuseSplit(site, group, first, anchors);
-  for (const sharer of group) checkUnplacedUsers(site, sharer);
   const isOneService = group.every(({ proposal }) => proposal === first.sharer.proposal);
   if (isOneService && !anchors.some(({ hasData }) => hasData)) return undefined;
   return common.length === 1 ? common[0] : chooseMachine(site, group, common);
