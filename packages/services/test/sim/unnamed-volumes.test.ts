@@ -63,3 +63,25 @@ it("does not take --forget-data for one service as consent for another one", asy
   const rollback = operator.call("rollbackProject", { forgetData: ["shop_cache"] }, "shop");
   await expect(rollback).rejects.toThrow("shop-app would return to the volume shop-app:/data");
 });
+
+it.each(["undo", "deploy"])("keeps a volume that a restore has left alone for a later %s", async (command) => {
+  const db = { name: "db", version: 1, replicas: 1, mounts: { "/data": "shop_db" } };
+  const shop = await SimShop.start();
+  onTestFinished(() => shop[Symbol.asyncDispose]());
+  const { operator, sim } = shop;
+  await shop.deploy([db, STATELESS]);
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await shop.settle();
+  const backup = sim.volume("shop_db").backups.at(-1)?.id;
+  await shop.deploy([db, OLD]);
+  const pin = sim.view.fleet.pin("shop-app@1.service");
+
+  await shop.restore({ backup });
+  expect(await operator.listRunning("app")).toEqual(["v2"]);
+  expect(sim.view.fleet.pin("shop-app@1.service")).toEqual(pin);
+
+  if (command === "undo") await shop.restore({}, "undoVolume");
+  else await shop.deploy([db, OLD]);
+  expect(await operator.listRunning("app")).toEqual(["v1"]);
+  expect(sim.view.fleet.unit("shop-app@1.service")?.target).toBe(pin?.machineId);
+});

@@ -18,6 +18,8 @@ import { findRivals, stripVersion } from "./writers.ts";
 export interface DataOptions {
   /** The volumes that the user gives up, by name or path. */
   readonly forgetData?: readonly string[];
+  /** The paths of those among them that a restore only leaves alone. They stay in their pins, so that it can be undone. */
+  readonly leftAlone?: readonly string[];
   /** The services of a Compose project that its file no longer contains. */
   readonly orphans?: readonly string[];
   /** Whether the command destroys the orphans. */
@@ -63,7 +65,7 @@ export function guardData(
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
     const inherited = findUnconfirmed(findInheritedLosses(view, proposal, options));
     problems.push(...inherited.map((loss) => refusal(proposal, "", describe(view, loss)).message));
-    return unpinLosses(view, proposal, losses);
+    return unpinLosses(view, proposal, losses, options);
   });
   for (const orphan of isPruning ? orphans : [])
     for (const loss of findUnconfirmed(findOrphanLosses(view, orphan, options)))
@@ -245,12 +247,17 @@ function findInheritedLosses(view: ServiceView, proposal: Proposal, options: Dat
  * Unpins the unnamed volumes that the user has given up. Named ones stay in the pin, so that a rollback finds them. New volumes are pinned to the same
  * machine, since the user may have copied the data into them.
  */
-function unpinLosses(view: ServiceView, proposal: Proposal, losses: readonly Loss[]): PinChange[] {
+function unpinLosses(
+  view: ServiceView,
+  proposal: Proposal,
+  losses: readonly Loss[],
+  { leftAlone = [] }: DataOptions,
+): PinChange[] {
   return [...Map.groupBy(losses, ({ unit }) => unit)].flatMap(([unit, lost]) => {
     const pin = view.fleet.pin(unit);
     if (pin === undefined) return [];
     const isKept = (path: string) =>
-      unnamedVolumeTarget(path) === undefined || !lost.some((loss) => loss.path === path);
+      unnamedVolumeTarget(path) === undefined || leftAlone.includes(path) || !lost.some((loss) => loss.path === path);
     const known = new Set([...view.fleet.pins()].flatMap(([, { volumes }]) => volumes));
     const mayStay =
       view.fleet.machine(pin.machineId) !== undefined &&

@@ -10,12 +10,13 @@ import { listReturning } from "../../backups/core/holds.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
+import { listVolumesOn } from "../../backups/core/usage.ts";
 import { readOwn } from "../../core/catalog.ts";
 import { listNeeded } from "../../core/graph.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
-import { listStoredVolumes } from "../../data/core/volumes.ts";
+import { listStoredVolumes, type StoredVolume } from "../../data/core/volumes.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { explainEndedPage } from "../../gate/maintenance.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
@@ -105,9 +106,17 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   const left = remaining.filter((name) => !orphans.includes(name) && !proposals.some((one) => one.name === name));
   const command = { id, cause, hasBegun: remaining.length < services.length, hasMore: left.length > 0 };
   // A volume that the release does not use stays on its machine, and the plan has said so.
-  const forgetData = services.flatMap((name) => listStoredVolumes(view, name).map(({ path }) => path));
-  const options = { command, together, orphans, forgetData, current: files.current, nowMs, findZone, isDryRun };
-  return { ...planRestore(view, proposals, { ...options, project }), left, adapted };
+  const stored = services.flatMap((name) => listStoredVolumes(view, name));
+  const forgetData = stored.map(({ path }) => path);
+  const leftAlone = stored.filter((volume) => isAvailable(view, volume)).map(({ path }) => path);
+  const options = { command, together, orphans, forgetData, leftAlone, current: files.current, nowMs, findZone };
+  return { ...planRestore(view, proposals, { ...options, project, isDryRun }), left, adapted };
+}
+
+/** A service must not wait for a lost volume that it does not need. */
+function isAvailable(view: ServiceView, { path, machineId }: StoredVolume): boolean {
+  const record = listVolumesOn(view, machineId).find((volume) => volume.path === path);
+  return view.fleet.machine(machineId) !== undefined && record?.isLost !== true;
 }
 
 /** Returns the services as the release would leave them, and the hosts that it would cost. @throws ServiceError */

@@ -10,7 +10,9 @@ import { type Circumstances, type Plan, planRelease } from "../plan.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { addRevision, type Edit, withoutOptions } from "../steps.ts";
 
-export interface RestoreOptions extends Circumstances, Pick<Consent, "orphans" | "forgetData" | "together"> {
+export interface RestoreOptions
+  extends Circumstances,
+    Pick<Consent, "orphans" | "forgetData" | "leftAlone" | "together"> {
   readonly project: string;
   readonly command: Command;
   readonly isDryRun?: boolean;
