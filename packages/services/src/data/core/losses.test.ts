@@ -13,6 +13,7 @@ it.each<[string, string, Record<string, string>, Record<string, string>, string[
   ["two swapped volumes", NAMED, { "/a": "db", "/b": "x" }, { "/a": "x", "/b": "db" }, [], "move from /a to /b"],
   ["a new volume inside it", NAMED, { "/pg": "db" }, { "/pg": "db", "/pg/data": "x" }, [], "partly hidden"],
   ["an unnamed volume inside a named one", UNNAMED, { "/pg": "db" }, { "/pg": "db" }, ["/pg/data"]],
+  ["a new volume inside an unnamed one", UNNAMED, {}, { "/pg/data/base": "x" }, ["/pg/data"], "partly hidden"],
   ["an unnamed volume that gets a name", UNNAMED, {}, { "/pg/data": "db" }, ["/pg/data"], "hidden by"],
   ["an image that declares another path", UNNAMED, {}, {}, ["/pg"], "no volume at /pg/data"],
 ])("recognizes %s", (_, path, before, after, declared, reason = "nothing is lost") => {
@@ -55,4 +56,17 @@ it("recognizes an image that declares a new volume inside a directory of the hos
     explainLoss({ unit, path: "/srv/db" }, readLayout(bind(1, declared), unit), bind(2, ["/data/db"]));
   expect(explain([])).toBe("would be partly hidden by an empty volume at /data/db");
   expect(explain(["/data/db"])).toBeUndefined();
+});
+
+it.each([
+  ["another mount point", { mounts: { "/date": "db" } }, "would move from /data to /date"],
+  ["a tmpfs inside it", { mounts: { "/data": "db", "/data/rows": "tmp" } }, "an empty volume at /data/rows"],
+])("recognizes %s under the same image", (_, change, reason) => {
+  const unit = "web@1.service";
+  const service = { version: 1, image: "app:1", declared: [], mounts: { "/data": "db" } };
+  const after = proposalOf({ ...service, ...change });
+  const toTmpfs = (value: string) => value.replace("kind=host,source=/var/lib/rkt/volumes/tmp", "kind=tmpfs");
+  const options = after.options.map((one) => ({ ...one, value: toTmpfs(one.value) }));
+  const layout = readLayout(proposalOf(service), unit);
+  expect(explainLoss({ unit, path: NAMED }, layout, { ...after, options })).toContain(reason);
 });
