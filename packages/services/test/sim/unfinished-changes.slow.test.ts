@@ -83,3 +83,17 @@ it("does not hand the volume of a global service to an ordinary one", async () =
   const renaming = shop.deploy([...describeShop(1), { ...queue, name: "jobs" }], { isPruning: true });
   await expect(renaming).rejects.toThrow("would be left behind, since shop-jobs is not global");
 });
+
+it("restores the code that belongs to a volume which was renamed while its service had no replicas", async () => {
+  const { shop, sim, operator, pass } = await start({});
+  await operator.call("scale", { replicas: 0 }, "shop-db");
+  await shop.settle();
+  const renamed = { replicas: 0, mounts: { "/data": "shop_new" } };
+  await shop.deploy(describeShop(1, undefined, renamed), { forgetData: ["shop_db"] });
+  sim.disks.directories.set(`${sim.volume("shop_db").machineId} /var/lib/rkt/volumes/shop_new`, 1);
+  await pass(20);
+  await operator.call("runBackup", { volumes: ["shop_new"] });
+  await shop.settle();
+  await shop.restore({ backup: sim.volume("shop_new").backups.at(-1)?.id });
+  expect(sim.view.get("service", "shop-db")?.wanted.writes).toEqual(["/var/lib/rkt/volumes/shop_new"]);
+});

@@ -11,6 +11,7 @@ import { findRunningSpec, isWaitingForData, wantsReplicas } from "../../core/pro
 import { isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
 import { isWithin, listVolumes } from "../../data/core/volumes.ts";
+import { explainMisfit } from "../../gate/fit.ts";
 import { listHeld } from "./holds.ts";
 import { findService, listUsers } from "./usage.ts";
 
@@ -73,8 +74,27 @@ export function listWithClients(view: ServiceView, owners: readonly ServiceRecor
  * Returns the spec whose code fits a service's data. That is what it has last run completely. A restore brings the
  * code together with the data, so that counts at once, even if it never becomes ready.
  */
-export const findSpecOfData = (record: ServiceRecord): Spec | undefined =>
-  findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
+export function findSpecOfData(view: ServiceView, record: ServiceRecord): Spec | undefined {
+  if (isOvertaken(view, record)) return record.wanted;
+  return findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
+}
+
+/**
+ * While a service has no replicas, its data can leave its last code behind. Migrations go on, and the user may fill the
+ * volume that replaces its earlier one.
+ */
+function isOvertaken(view: ServiceView, record: ServiceRecord): boolean {
+  const { lastRun, wanted, phase } = record;
+  if (lastRun === undefined || lastRun.revision === wanted.revision || phase !== "deployed" || isMigration(wanted))
+    return false;
+  const fits = ({ revision }: Spec) => explainMisfit(view, record, revision) === undefined;
+  if (!fits(lastRun)) return fits(wanted);
+  const earlier = new Set(lastRun.writes);
+  const later = new Set(wanted.writes);
+  const gained = later.difference(earlier);
+  const isFilled = ({ path, scheduledMs }: VolumeRecord) => gained.has(path) && scheduledMs !== undefined;
+  return !earlier.isSubsetOf(later) && view.all("volume").values().some(isFilled);
+}
 
 /** As for the backup before a deploy, a migration counts with all of its revision, and any other service with its image. */
 function identify({ history }: ServiceRecord, spec: Spec | undefined, revision = spec?.revision): string | undefined {
@@ -93,7 +113,7 @@ function isChanging(view: ServiceView, record: ServiceRecord): boolean {
     ...Array.from(instancesOf(view, name), ({ options }) => replicaInfo(options)?.revision),
     ...runs.flatMap(({ revision }) => (revision === wanted.revision ? revision : [])),
   ];
-  const running = identify(record, findSpecOfData(record));
+  const running = identify(record, findSpecOfData(view, record));
   return begun.some((revision) => identify(record, wanted, revision) !== running);
 }
 
@@ -101,7 +121,7 @@ function isChanging(view: ServiceView, record: ServiceRecord): boolean {
 export function hashCode(view: ServiceView, volume: VolumeRecord): string | undefined {
   const services = listDependents(view, volume);
   const parts = services.flatMap((record) => {
-    const part = identify(record, findSpecOfData(record));
+    const part = identify(record, findSpecOfData(view, record));
     return part === undefined ? [] : [record.name, part];
   });
   return services.length === 0 ? undefined : hashValue(parts);
@@ -127,7 +147,7 @@ function isAwaitingRelease(view: ServiceView, { replaced }: VolumeRecord, { name
 /** Reports whether a replica that the deploy of a service has not reached yet uses a volume. */
 function hasEarlierReplica(view: ServiceView, volume: VolumeRecord, record: ServiceRecord): boolean {
   const users = listUsers(view, volume);
-  const earlier = findSpecOfData(record)?.revision;
+  const earlier = findSpecOfData(view, record)?.revision;
   const own = [...instancesOf(view, record.name)].filter(({ name }) => users.includes(name));
   return own.some(({ options, desired }) => desired === "launched" && replicaInfo(options)?.revision === earlier);
 }

@@ -59,7 +59,7 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
 export function draftRelease(view: ServiceView, project: string, findSpec = findSpecOfData): ReleaseDraft {
   const declared = listStoredReleases(view, project).at(-1)?.services ?? {};
   const services = listMembers(view, project).flatMap((record) => {
-    const spec = findSpec(record);
+    const spec = findSpec(view, record);
     return spec === undefined ? [] : draftService(record, spec, readOwn(declared, record.name)?.dependsOn);
   });
   const secrets = services.flatMap(({ draft: { runtime, settings } }) => {
@@ -91,8 +91,8 @@ export function findSavedRelease(view: ServiceView, project: string): string | u
 }
 
 /** New code that is still starting on a volume may have migrated it. A backup is from before that, but the volume is not. */
-const findSpecOfFiles = (record: ServiceRecord): Spec | undefined =>
-  isWaitingForData(record) ? record.wanted : findSpecOfData(record);
+const findSpecOfFiles = (view: ServiceView, record: ServiceRecord): Spec | undefined =>
+  isWaitingForData(record) ? record.wanted : findSpecOfData(view, record);
 
 /** Like `findSavedRelease`, for the files that a restore sets aside, and to which an undo returns. */
 export function findReleaseOfFiles(view: ServiceView, project: string): string | undefined {

@@ -1,9 +1,9 @@
 // The plan that the restore of a project shows before it changes anything.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Choice, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Choice, SavedRelease, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { describeChoices, describeSecrets } from "../../backups/core/choice-text.ts";
-import { findProject } from "../../backups/core/code.ts";
+import { findProject, findSpecOfData } from "../../backups/core/code.ts";
 import { findLastBackup } from "../../backups/core/moments.ts";
 import { lacksVolume, listPoints, type RestorePoint } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
@@ -19,7 +19,10 @@ import { describeFileSecrets } from "./file-secrets.ts";
 const shorten = (image = "") => image.replace(/(@sha256:\w{12})\w+/, "$1");
 
 function describeServices(view: ServiceView, then: SavedRelease, scope: readonly string[]): string[] {
-  const now = draftRelease(view, then.project).release;
+  // A service without replicas loses the code that it was to start with.
+  const findComing = (_: ServiceView, record: ServiceRecord) =>
+    record.lastRun === undefined ? findSpecOfData(view, record) : record.wanted;
+  const now = draftRelease(view, then.project, findComing).release;
   const isLost = [...view.all("volume").values()].some((volume) => volume.isLost);
   const ofVolumes = isLost ? "Its volumes are not restored, but their backups stay" : "Its volumes stay";
   return scope.flatMap((name) => {

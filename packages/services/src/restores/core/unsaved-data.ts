@@ -32,7 +32,7 @@ export function describeMigratedSince(view: ServiceView, restore: ProjectRestore
     findProject(view, volume) === project &&
     listOwners(view, volume).some(isRestoredServer);
   const hasRunSince = (record: ServiceRecord) => {
-    const spec = findSpecOfData(record);
+    const spec = findSpecOfData(view, record);
     if (spec === undefined || !isMigration(spec)) return false;
     return findHash(record, spec.revision) !== readOwn(services, record.name)?.hash;
   };

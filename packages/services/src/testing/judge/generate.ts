@@ -149,7 +149,7 @@ class Writer {
     this.#project.edit();
     this.#addDeploy([], this.#project.file);
     if (this.#rng.chance(0.5)) this.#rollBack();
-    this.#add(`scale ${name} 1`);
+    if (this.#rng.chance(0.7)) this.#add(`scale ${name} 1`);
   }
 
   /** The user leaves a service out by mistake, and goes back to some release that had it. */

@@ -70,6 +70,7 @@ export const THEMES: readonly Theme[] = [
     traits: ["migrations", "volumes", "secrets", "failures"],
     steps: ["deploy", "deploy", "deploy again", "restore one", "restore one", "secret", "rollback"],
   },
+  { traits: ["migrations", "volumes"], steps: ["deploy", "deploy without replicas", "backup", "restore", "scale"] },
   { traits: ["volumes", "failures"], steps: ["deploy", "deploy", "deploy again", "restart", "days"] },
   {
     traits: ["volumes", "machines"],
