@@ -15,7 +15,14 @@ import {
 } from "@keelson/proxy/core";
 import { type ServiceRecord, type Spec, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { findCode, hasRun } from "../../core/revisions.ts";
-import { admitBoth, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import {
+  admitBoth,
+  closeToAll,
+  exceeds,
+  haveCommonClient,
+  intersectAccess,
+  isSameAccess,
+} from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { applyDropped, type Dropping, listDroppedPaths, listDroppedRules } from "./dropped-hosts.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
@@ -281,7 +288,7 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
       isDeeper(findGuard(ways, place, kind), findGuard(wanted, place, kind))
         ? intersectAccess(requested, access)
         : intersectAccess(access, requested);
-    return { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
+    return combineKinds(choose, access, requested);
   }
   if (isDeeper(successor, owner)) return admitBoth(requested, access);
   // A service that gives a path up to the one above keeps its own lists there, and goes on inheriting the others.
@@ -293,7 +300,13 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
     isSameGuard(findGuard(ways, place, kind), findGuard(rules, place, kind), owner)
       ? intersectAccess(access, coming)
       : intersectAccess(coming, access);
-  return { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
+  return combineKinds(choose, access, coming);
+}
+
+/** The new users together with the old addresses, or the other way round, would admit visitors whom nobody has meant. */
+function combineKinds(choose: (kind: AccessKind) => Access, present: Access, coming: Access): Access {
+  const combined = { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
+  return exceeds(combined, present) && exceeds(combined, coming) ? closeToAll(combined) : combined;
 }
 
 const isSameGuard = (a: HostRule | undefined, b: HostRule | undefined, heir: HostRule): boolean =>
