@@ -12,11 +12,13 @@ import { findRunningSpec, wantsReplicas } from "../core/progress.ts";
 import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
 import { hasReturnedToBefore } from "../data/core/migration-runs.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
+import { keepMigrationsAbandoned } from "./abandoned.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Fails a rollout that would start without its migration, and refuses such a command. @throws ServiceError */
 export function keepCodeOnItsData(next: NextState): void {
   if (next.consent.isForced === true) return;
+  keepMigrationsAbandoned(next);
   for (const { name, before, after } of next.listDifferences()) {
     if (before !== undefined && after !== undefined && isRevertToMisfit(next.view, before, after)) {
       next.put(advance({ ...before, mayRevert: false }, "fail", after.failure));
