@@ -3,9 +3,18 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
+import { unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import type { DataOptions } from "./guard.ts";
-import { listStoredVolumes, listVolumes, NAMED, nameVolume, overlap, type Volume } from "./volumes.ts";
+import {
+  listStoredVolumes,
+  listUnnamedTargets,
+  listVolumes,
+  NAMED,
+  nameVolume,
+  overlap,
+  type Volume,
+} from "./volumes.ts";
 
 /** Refuses to start a service on its earlier data if that is outdated or deleted. @throws ServiceError */
 export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, options: DataOptions): void {
@@ -15,17 +24,34 @@ export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, optio
   const pinning = requirementsOf(proposal).volumes ?? [];
   const pinned = [...view.fleet.pins()].flatMap(([, { volumes }]) => volumes);
   for (const volume of listVolumes(proposal.options, unit)) {
-    const { path } = volume;
+    const { path, isWritable } = volume;
     if (isCurrent(view, name, volume, options)) continue;
-    if (stored.includes(path))
-      throw new ServiceError(
-        `${name} would return to the volume ${nameVolume({ unit, path })}, which you have given up. It lacks everything that was written elsewhere since then. To go on with that old data, add --force`,
-      );
-    if (path.startsWith(NAMED) && pinning.includes(path) && !pinned.some((one) => overlap(one, path)))
-      throw new ServiceError(
-        `${name} would return to the volume ${nameVolume({ unit, path })}, which no longer exists. To start with an empty one, add --force`,
-      );
+    if (stored.includes(path)) throw refuseOutdated(name, nameVolume({ unit, path }));
+    const isUnknown = pinning.includes(path) && !pinned.some((one) => overlap(one, path));
+    if (isUnknown && (isWritable || path.startsWith(NAMED))) throw refuseDeleted(name, nameVolume({ unit, path }));
   }
+  const [target] = listPrunedTargets(view, proposal);
+  if (target === undefined) return;
+  const refuse = stored.some((path) => unnamedVolumeTarget(path) === target) ? refuseOutdated : refuseDeleted;
+  throw refuse(name, `${name}:${target}`);
+}
+
+const refuseOutdated = (service: string, volume: string) =>
+  new ServiceError(
+    `${service} would return to the volume ${volume}, which you have given up. It lacks everything that was written elsewhere since then. To go on with that old data, add --force`,
+  );
+
+const refuseDeleted = (service: string, volume: string) =>
+  new ServiceError(
+    `${service} would return to the volume ${volume}, which no longer exists. To start with an empty one, add --force`,
+  );
+
+/** No other service can take over an unnamed volume. So those of a pruned service that has run were given up. */
+function listPrunedTargets(view: ServiceView, proposal: Proposal): string[] {
+  const { name, runtime } = proposal;
+  const hasRun = view.listedService(name) === undefined && view.get("pruned", name)?.good !== undefined;
+  const isPinned = requirementsOf(proposal).isPinned !== false && !runtime.isGlobal && !runtime.isJob;
+  return hasRun && isPinned ? listUnnamedTargets(proposal) : [];
 }
 
 /** Reports whether a volume that a service gets in a rollback has the present data. */
