@@ -88,7 +88,7 @@ it.each(["undo", "deploy"])("keeps a volume that a restore has left alone for a 
 
 it("brings back a pruned service with an unnamed volume only on request", async () => {
   const site = { name: "site", version: 1, replicas: 1 };
-  const { shop, operator } = await start(site);
+  const { shop, operator, sim } = await start(site);
   await shop.deploy([{ ...site, version: 2 }], { ...GIVE_UP, isPruning: true });
   const rollBack = (isForced = false) => operator.call("rollbackProject", { isForced }, "shop");
   await expect(rollBack()).rejects.toThrow("shop-app:/data, which you have given up");
@@ -96,6 +96,7 @@ it("brings back a pruned service with an unnamed volume only on request", async 
   await operator.call("removeVolume", { volume: "shop-app:/data", scope: "everything" });
   await shop.settle();
   await expect(rollBack()).rejects.toThrow("shop-app:/data, which no longer exists");
+  sim.expected.clear();
   await rollBack(true);
   await shop.settle();
   expect(await operator.listRunning("app")).toEqual(["v1"]);
