@@ -5,7 +5,7 @@ import type { OldCopy, OperationRecord, VolumeRecord } from "@keelson/service-re
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { NAMED } from "../../data/core/volumes.ts";
-import { listOpenRestores } from "./holds.ts";
+import { isDispensable, listOpenRestores } from "./holds.ts";
 import { addLogs, findRestoredSet, isLogGivenUp, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, findHeir, isGone, isOnline } from "./machines.ts";
 import {
@@ -28,7 +28,7 @@ import { queueLogBackup } from "./state.ts";
 import { listSurvivors } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
-import { findGroup, formatName, listUsers } from "./usage.ts";
+import { findGroup, formatName, isCreated, listPins, listUsers } from "./usage.ts";
 
 const OPEN_MAX = 500;
 
@@ -179,12 +179,29 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
   if (id === undefined) requireOwnCopy(situation.view, findVolumes(situation, name), named);
+  requireAllCopies(situation.view, named, choose);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
   const others = listKnownVolumes(situation).filter((volume) =>
     operations.some((one) => one === choose(volume)?.operation),
   );
   return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
+}
+
+/** A volume that was added after a move has no old copy, and would arrive empty. @throws ServiceError */
+function requireAllCopies(
+  view: ServiceView,
+  tied: readonly VolumeRecord[],
+  choose: (volume: VolumeRecord) => OldCopy | undefined,
+): void {
+  const isLeaving = tied.some((volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId);
+  const lacking = tied.find(
+    (volume) => choose(volume) === undefined && isCreated(view, volume) && !isDispensable(view, volume),
+  );
+  if (isLeaving && lacking !== undefined)
+    throw new ServiceError(
+      `the old copy is on another machine, which has no copy of ${formatName(lacking)}. Restore a backup instead, or delete that volume with fleetctl volume rm if you do not need it`,
+    );
 }
 
 /**
@@ -213,10 +230,11 @@ function requireOwnCopy(view: ServiceView, named: readonly VolumeRecord[], tied:
     volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
   const own = findLast(named);
   if (own === undefined) return;
-  const users = named.flatMap((volume) => listUsers(view, volume));
+  const users = named.flatMap((volume) => listPins(view, volume)).map(([unit]) => unit);
   const isReplacedSince = (volume: VolumeRecord) => findLast([volume, ...named])?.operation !== own.operation;
   const isOfOthers = (volume: VolumeRecord) => {
-    const ofVolume = listUsers(view, volume);
+    // The pins also name the services that have been destroyed.
+    const ofVolume = listPins(view, volume).map(([unit]) => unit);
     return ofVolume.length > 0 && !ofVolume.some((unit) => users.includes(unit));
   };
   const others = tied.filter((volume) => isReplacedSince(volume) || isOfOthers(volume)).map(formatName);
