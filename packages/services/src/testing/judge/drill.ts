@@ -55,6 +55,9 @@ export class Drill {
     if (rows !== undefined && this.#hasLog()) this.#verifyPromise(rows, volumes);
     // A volume without a backup keeps its service down, and with it the services that wait for that one.
     if (inUse.length === 0 || inUse.some((volume) => volume.recoverableMs === undefined)) return [];
+    // The saved state may still have the service of such a volume, although the user has just destroyed it.
+    const hasUnsaved = volumes.some((volume) => volume.usedBy.length === 0 && volume.recoverableMs === undefined);
+    if (hasUnsaved && this.#cluster.nowMs - this.#model.removedMs <= PROMISE_MS) return [];
     const running = this.#cluster.listUnits();
     const outcome = await this.#recover(sim, inUse, running);
     this.#verifyCode(outcome);

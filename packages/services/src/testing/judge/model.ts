@@ -88,12 +88,15 @@ export class Model {
   readonly secretChangesMs: number[] = [];
   /** When a service with data was last deployed again after it had been destroyed. */
   recreatedMs = -Infinity;
+  /** When the user has last destroyed or pruned a service. */
+  removedMs = -Infinity;
   /** Whether a restore has failed, which may leave the services stopped until the user decides how to go on. */
   mayBeHeld = false;
 
   accept(typed: Typed, nowMs: number): void {
     const { command } = typed;
     for (const name of listDoomed(typed)) this.latest.delete(name);
+    if (listDoomed(typed).length > 0) this.removedMs = nowMs;
     const isRecreated = ({ name }: Service) => !typed.before.services.has(name) && this.listFiles(name).some(hasData);
     if (command.file.some(isRecreated)) this.recreatedMs = nowMs;
     for (const service of command.file) this.latest.set(service.name, service);
