@@ -11,7 +11,6 @@ import {
   specsOf,
 } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
-import { listExposedSpecs } from "../core/progress.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { nameHost, namePort } from "../traffic/core/moves.ts";
@@ -68,7 +67,7 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
     if (before !== undefined) noteFailedClosing(next, before);
-    if (next.author === "command" && before !== undefined) checkTargets(next.view, before, next.get(name));
+    if (next.author === "command") checkTargets(next.view, next.get(name), last);
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
 }
@@ -117,14 +116,14 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
 }
 
 /** @throws ServiceError */
-function checkTargets(view: ServiceView, before: ServiceRecord, { name, wanted }: ServiceRecord): void {
-  const widening = describeWiderNetwork(wanted, listExposedSpecs(before));
+function checkTargets(view: ServiceView, { name, wanted }: ServiceRecord, { inside }: Exposure): void {
+  if (inside === undefined) return;
+  const widening = describeWiderNetwork(wanted, inside.modes);
   if (widening !== undefined)
     throw new ServiceError(
       `this version of ${name} would ${widening}. Only a deploy can do that, so deploy the earlier files instead`,
     );
-  const present = listExposedSpecs(before).flatMap((spec) => listTargets(view, name, spec));
-  const hidden = findHiddenTarget(listTargets(view, name, wanted), present, before.wanted.runtime);
+  const hidden = findHiddenTarget(listTargets(view, name, wanted), inside.targets, inside.declared);
   if (hidden !== undefined)
     throw new ServiceError(
       `this version of ${name} would lead port ${hidden.port} to port ${hidden.target} of its container, which is closed to visitors now. Only a deploy can open a port, so deploy the earlier files instead`,

@@ -6,10 +6,12 @@ import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/
 import { listStoredReleases } from "../core/catalog.ts";
 import { routesOf } from "../core/names.ts";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
+import { listExposedSpecs } from "../core/progress.ts";
 import { instancesOf } from "../core/units.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
+import { hasHiddenWays, listDeclaredPorts, listTargets, readNetworkMode } from "./open-ports.ts";
 
 /** The number of services whose exposure a project remembers. */
 const REMEMBERED_MAX = 100;
@@ -57,11 +59,23 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
     hosts,
     ports: [...new Set(specs.flatMap(listProxyPorts))],
     published: published.length === 0 ? undefined : published.flat(),
+    inside: readInside(view, record),
     allowFrom: [...new Set(granting.flatMap(({ settings }) => settings.allowFrom))],
     networks: wanted.settings.networks,
     maintenance: record.maintenance,
     redirects: good.settings.redirects,
     stripPrefixes: good.settings.stripPrefixes,
+  };
+}
+
+function readInside(view: ServiceView, record: ServiceRecord): Exposure["inside"] {
+  const specs = listExposedSpecs(record);
+  if (specs.length === 0) return undefined;
+  return {
+    modes: specs.map(readNetworkMode),
+    declared: listDeclaredPorts(record.wanted.runtime),
+    targets: specs.flatMap((spec) => listTargets(view, record.name, spec)),
+    hasHiddenWays: specs.some(hasHiddenWays),
   };
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { propose } from "../testing/test-cluster.ts";
-import { combinePorts, findHiddenTarget } from "./open-ports.ts";
+import { combinePorts, findHiddenTarget, listDeclaredPorts } from "./open-ports.ts";
 
 it("spells listeners and published ports alike", () => {
   const published = [
@@ -22,7 +22,7 @@ it.for([
   const { runtime } = propose({}, { ports: declared.map((port) => ({ port, isHttp: false })) });
   const earlier = combinePorts([], [{ port: "8000/tcp", target: "9090-tcp" }]);
   const present = combinePorts([], [{ port: "8000/tcp", target }]);
-  expect(findHiddenTarget(earlier, present, runtime)?.port).toBe(expected);
+  expect(findHiddenTarget(earlier, present, listDeclaredPorts(runtime))?.port).toBe(expected);
 });
 
 it.for([
@@ -32,5 +32,5 @@ it.for([
   const { runtime } = propose({}, { ports: [8080, 9090].map((one) => ({ port: one, isHttp: false })) });
   const earlier = combinePorts([{ port: 8000, target: 9090 }]);
   const present = combinePorts([{ port: 8000, target: 8080 }], [{ port, target: "9090-tcp" }]);
-  expect(findHiddenTarget(earlier, present, runtime)?.port).toBe(expected);
+  expect(findHiddenTarget(earlier, present, listDeclaredPorts(runtime))?.port).toBe(expected);
 });

@@ -9,7 +9,7 @@ export interface OpenPort {
   /** The port that visitors use, such as `8000` or `53/udp`. */
   readonly port: string;
   /** The port of the container, in the same form. Older versions have not recorded it for every published port. */
-  readonly target: string | undefined;
+  readonly target?: string | undefined;
   /** Whether fewer visitors may pass it than an ordinary port: it has its own address, or lists. */
   readonly isRestricted?: boolean;
 }
@@ -49,6 +49,9 @@ export const losesPort = (one: OpenPort, before: readonly OpenPort[], after: rea
 export const losesTarget = (one: OpenPort, before: readonly OpenPort[], after: readonly OpenPort[]): boolean =>
   hasTarget(before, one) && !hasTarget(after, one);
 
+export const listDeclaredPorts = (runtime: Runtime): string[] =>
+  routesOf(runtime).map(({ exposed }) => String(exposed));
+
 /**
  * A deploy may have pointed a port away from a port that the container still has. Nobody knows whether that was meant
  * to hide it or was a mistake. Returns one of the `earlier` ports that would lead there again.
@@ -56,9 +59,8 @@ export const losesTarget = (one: OpenPort, before: readonly OpenPort[], after: r
 export function findHiddenTarget(
   earlier: readonly OpenPort[],
   present: readonly OpenPort[],
-  runtime: Runtime,
+  declared: readonly string[],
 ): OpenPort | undefined {
-  const declared = routesOf(runtime).map(({ exposed }) => String(exposed));
   const known = present.filter(({ target }) => target !== undefined);
   // Another way to the target counts only if everybody can use it.
   const listWays = (one: OpenPort) => known.filter(({ port, isRestricted }) => port === one.port || !isRestricted);
@@ -66,10 +68,17 @@ export function findHiddenTarget(
   return earlier.find((one) => hasPort(known, one) && isHidden(one));
 }
 
+type NetworkMode = Pick<Runtime, "network"> & Pick<Spec, "joinsNetwork">;
+
+export const readNetworkMode = ({ runtime, joinsNetwork }: Spec): NetworkMode => ({
+  network: runtime.network,
+  joinsNetwork,
+});
+
 /** Says what an earlier spec would regain if its network mode is wider than the present ones. */
-export function describeWiderNetwork(earlier: Spec, present: readonly Spec[]): string | undefined {
+export function describeWiderNetwork(earlier: Spec, present: readonly NetworkMode[]): string | undefined {
   const { network } = earlier.runtime;
-  const modes = new Set(present.map(({ runtime }) => runtime.network));
+  const modes = new Set(present.map((mode) => mode.network));
   if (earlier.joinsNetwork === true && present.every(({ joinsNetwork }) => joinsNetwork === false))
     return "have a network again";
   if (modes.has(network)) return undefined;
@@ -81,3 +90,7 @@ export function describeWiderNetwork(earlier: Spec, present: readonly Spec[]): s
 /** A container in the network of its machine is reachable at ports that its file need not name. */
 export const hasUnknownPorts = ({ runtime }: Spec): boolean =>
   runtime.isContainer && runtime.network === "host" && runtime.ports.length === 0;
+
+/** Like `hasUnknownPorts`, but also for a container that answers at the ports of another one. */
+export const hasHiddenWays = (spec: Spec): boolean =>
+  spec.runtime.isJob !== true && (hasUnknownPorts(spec) || spec.joinsNetwork === true);

@@ -11,11 +11,13 @@ import {
   hasPort,
   hasTarget,
   hasUnknownPorts,
+  listDeclaredPorts,
   listOpenPorts,
   listTargets,
   losesPort,
   losesTarget,
   type OpenPort,
+  readNetworkMode,
 } from "./open-ports.ts";
 
 /** Returns why a service whose rollout has completed could not return to an earlier spec, or undefined if it could. */
@@ -24,7 +26,7 @@ export function explainNoWayBack(view: ServiceView, service: ServiceRecord, earl
   const closed =
     (open && earlier.published?.find((port) => !isAlreadyOpen(port, open))) ?? findNeededPort(view, service, earlier);
   if (closed !== undefined) return `the earlier revision would open port ${closed.port} again`;
-  const widening = describeWiderNetwork(earlier, [service.wanted]);
+  const widening = describeWiderNetwork(earlier, [readNetworkMode(service.wanted)]);
   if (widening !== undefined) return `the earlier revision would ${widening}`;
   const isMisfit = explainMisfit(view, service, earlier.revision) !== undefined;
   return isMisfit ? "the earlier revision may not understand the migrated data" : undefined;
@@ -37,7 +39,7 @@ function findNeededPort(view: ServiceView, service: ServiceRecord, earlier: Spec
   const present = [good, wanted].flatMap((spec) => listOpenPorts(view, name, spec));
   const ports = listOpenPorts(view, name, earlier);
   const targets = [good, wanted].flatMap((spec) => listTargets(view, name, spec));
-  const hidden = findHiddenTarget(listTargets(view, name, earlier), targets, wanted.runtime);
+  const hidden = findHiddenTarget(listTargets(view, name, earlier), targets, listDeclaredPorts(wanted.runtime));
   if (hidden !== undefined) return hidden;
 
   const listening = combinePorts([...good.settings.listeners, ...wanted.settings.listeners]);

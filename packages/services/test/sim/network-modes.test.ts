@@ -66,3 +66,12 @@ it("never makes the earlier code of a service public through the network that it
   await deploy([open, fixed]);
   await expect(user.call("rollback", { revision: 1 }, "shop-web")).rejects.toThrow("would be public at shop.example");
 });
+
+it("does not bring a pruned service back into the machine's network that it had left", async () => {
+  const { user, deploy } = await start();
+  const site = { ...WEB, name: "site" };
+  await deploy([ON_HOST, site]);
+  await deploy([{ ...WEB, network: "bridge" }, site]);
+  await deploy([{ ...site, version: 2 }], { isPruning: true });
+  await expect(user.call("rollbackProject", { release: 1 }, "shop")).rejects.toThrow("network of its machine again");
+});

@@ -97,3 +97,14 @@ it("restores the code that belongs to a volume which was renamed while its servi
   await shop.restore({ backup: sim.volume("shop_new").backups.at(-1)?.id });
   expect(sim.view.get("service", "shop-db")?.wanted.writes).toEqual(["/var/lib/rkt/volumes/shop_new"]);
 });
+
+it("asks before a restore brings back a destroyed service in the network of its machine", async () => {
+  const { shop, sim, operator } = await start({});
+  await shop.deploy([...describeShop(1), { name: "admin", version: 1, replicas: 1, declared: [], ports: [] }]);
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await shop.settle();
+  const backup = sim.volume("shop_db").backups.at(-1)?.id;
+  await operator.call("destroyService", {}, "shop-admin");
+  await shop.settle();
+  await expect(shop.restore({ backup })).rejects.toThrow("shop-admin was destroyed, and would answer again");
+});

@@ -5,7 +5,7 @@ import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../../core/history.ts";
 import { isAlreadyOpen } from "../../core/published-ports.ts";
 import { listProxyPorts, recallExposure } from "../../gate/exposure.ts";
-import { listOpenPorts } from "../../gate/open-ports.ts";
+import { hasHiddenWays, listOpenPorts } from "../../gate/open-ports.ts";
 import { formatPlace, isSamePlace } from "../../traffic/core/host-settings.ts";
 
 /**
@@ -26,6 +26,7 @@ export function isClosedByUser(view: ServiceView, project: string, name: string)
   const ports = present.flatMap(listProxyPorts);
   const published = present.flatMap((spec) => spec.published ?? []);
   return (
+    last.inside?.hasHiddenWays === true ||
     last.hosts.some((place) => !hosts.some((one) => isSamePlace(one, place))) ||
     last.ports.some((port) => !ports.includes(port)) ||
     (last.published ?? []).some((port) => !isAlreadyOpen(port, published))
@@ -37,7 +38,8 @@ export function describeReopened(view: ServiceView, project: string, restored: r
   const destroyed = restored.filter(({ name }) => isDestroyedAlone(view, project, name));
   return destroyed.flatMap(({ name, wanted }) => {
     const ports = listOpenPorts(view, name, wanted).map(({ port }) => `port ${port}`);
-    const ways = [...wanted.settings.hosts.map(formatPlace), ...ports];
+    const hidden = hasHiddenWays(wanted) ? ["the ports of the network that it shares"] : [];
+    const ways = [...wanted.settings.hosts.map(formatPlace), ...ports, ...hidden];
     return ways.length === 0 ? [] : `${name} was destroyed, and would answer again at ${ways.join(", ")}`;
   });
 }
