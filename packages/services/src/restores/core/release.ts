@@ -30,7 +30,7 @@ import { describeIdle, describeReopened } from "./destroyed.ts";
 import { keepFileSecrets } from "./file-secrets.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
-import { describeMigratedSince } from "./unsaved-data.ts";
+import { describeForeignVolumes, describeMigratedSince } from "./unsaved-data.ts";
 import { explainUnusedVolume } from "./unused-volumes.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
@@ -174,9 +174,12 @@ export function checkRelease(
   const ofRedirect = explainBrokenRedirect(view, restore.project, [...untouched, ...records]);
   if (ofRedirect !== undefined && !isForced)
     throw new ServiceError(`${ofRedirect}. Add --force, and deploy the earlier files afterwards`);
-  const migrated = describeMigratedSince(view, restore, files.saved);
-  if (migrated.length > 0 && !isForced)
-    throw new ServiceError(`${migrated.join(". ")}. Add --force to accept that, or restore single volumes`);
+  const unrestored = [
+    ...describeMigratedSince(view, restore, files.saved),
+    ...describeForeignVolumes(view, restore, files.saved),
+  ];
+  if (unrestored.length > 0 && !isForced)
+    throw new ServiceError(`${unrestored.join(". ")}. Add --force to accept that, or restore single volumes`);
   const endedLogs = files.saved.flatMap((one) => describeEndOfLog(view, one));
   const lostHosts = places.length === 0 ? [] : [loss];
   const ofReturning = [...reopened, ...ofRevealed, ...describeIdle(view, restore.project, records)];
@@ -186,7 +189,7 @@ export function checkRelease(
     ...lostPorts,
     ...[unused, endedPage, ofRedirect].filter((text) => text !== undefined),
     ...ofReturning,
-    ...migrated,
+    ...unrestored,
     ...endedLogs,
   ];
 }

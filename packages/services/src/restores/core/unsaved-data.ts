@@ -57,3 +57,18 @@ function listUnrecorded(view: ServiceView, file: File): Unsaved[] {
   const paths = listWrites(file).filter((path) => !records.some((volume) => overlap(volume.path, path)));
   return paths.map((path) => ({ name: formatName({ path }), owners: [owner] }));
 }
+
+/** A volume that several projects write to is in the restore points of only one. Returns a sentence for each other case. */
+export function describeForeignVolumes(view: ServiceView, restore: ProjectRestore, saved: readonly File[]): string[] {
+  const { project, choices, kind } = restore;
+  if (kind === "undo") return [];
+  const paths = saved.filter(({ runtime }) => !runtime.isJob).flatMap(listWrites);
+  const written = [...view.all("volume").values()].filter(({ path, isRemoved }) => !isRemoved && paths.includes(path));
+  const leftOut = written.filter(({ id }) => !choices.some((choice) => choice.volume === id));
+  return leftOut.flatMap((volume) => {
+    const projects = listOwners(view, volume).map(({ wanted }) => wanted.runtime.project);
+    const other = projects.find((one) => one !== project);
+    if (other === undefined) return [];
+    return `the volume ${formatName(volume)} would keep today's data, because it is backed up with the project ${other}`;
+  });
+}
