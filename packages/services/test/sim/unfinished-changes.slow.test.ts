@@ -1,6 +1,7 @@
 // Commands that would leave code without its data, because another change is unfinished or cannot be taken back.
 import { assert, expect, it } from "vitest";
 import { HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { defineService } from "../../src/testing/sim-operator.ts";
 import { describeShop } from "../../src/testing/sim-shop.ts";
 import { start } from "./shop-stories.ts";
 
@@ -107,4 +108,38 @@ it("asks before a restore brings back a destroyed service in the network of its 
   await operator.call("destroyService", {}, "shop-admin");
   await shop.settle();
   await expect(shop.restore({ backup })).rejects.toThrow("shop-admin was destroyed, and would answer again");
+});
+
+it("asks before a restore leaves a destroyed service without a volume that has no backup", async () => {
+  const { shop, sim, operator } = await start({});
+  const files = { name: "files", version: 1, replicas: 1, backup: false } as const;
+  await shop.deploy([...describeShop(1), { ...files, mounts: { "/data": "shop_files", "/db": "shop_db:ro" } }]);
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await operator.call("destroyService", {}, "shop-files");
+  await shop.settle();
+  const home = sim.volume("shop_db").machineId;
+  const machineId = sim.fleet.machines.find(({ id }) => id !== home)?.id;
+  sim.fleet.machines.find(({ id }) => id === home)?.kill();
+  await sim.fleet.run(MINUTE_MS);
+  await expect(shop.restore({ volume: "shop_db", machineId, isForced: true })).rejects.toThrow(
+    "--forget-data shop_files",
+  );
+});
+
+it("asks before a restore leaves out a volume that is backed up with another project", async () => {
+  const { shop, sim, operator, pass } = await start({});
+  const own = defineService({ name: "tool", version: 1, replicas: 1, image: "tool:1", mounts: { "/db": "shop_db" } });
+  await operator.call("deploy", {
+    services: [{ ...own, name: "tools-tool", runtime: { ...own.runtime, project: "tools" } }],
+  });
+  await shop.settle();
+  await operator.call("destroyService", {}, "shop-db");
+  await pass(1);
+  await operator.call("runBackup", { volumes: ["shop_db"] });
+  await shop.settle();
+  await shop.deploy(describeShop(1));
+  await operator.call("runBackup", { volumes: ["shop_uploads"] });
+  await shop.settle();
+  const backup = sim.volume("shop_uploads").backups.at(-1)?.id;
+  await expect(shop.restore({ backup })).rejects.toThrow("it is backed up with the project tools");
 });

@@ -13,7 +13,7 @@ import { requireWholeGroup } from "./plan.ts";
 import { listAncestors } from "./sources.ts";
 import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
-import { findOwner, formatName, isCreated, listPins, listUsers, readVolumes } from "./usage.ts";
+import { findOwner, formatName, isNeeded, listPins, listUsers, readVolumes } from "./usage.ts";
 
 /** Bounds the record of a volume. */
 const GAPS_MAX = 10;
@@ -148,12 +148,11 @@ function moveUnits({ view }: Situation, change: Transaction, operation: Operatio
   // A command may be pinning another service to these volumes. The gate makes it take turns through this key.
   change.putSingle("serial", {});
   const empty = volumes.filter((volume) => !isFilled(operation, volume));
-  const isNeeded = (volume: VolumeRecord) =>
-    isCreated(view, volume) &&
-    listUsers(view, volume).length > 0 &&
+  const isMissed = (volume: VolumeRecord) =>
+    isNeeded(view, volume, operation) &&
     !isDispensable(view, volume) &&
     !operation.request.forgetData?.includes(volume.id);
-  const missing = empty.find(isNeeded);
+  const missing = empty.find(isMissed);
   if (missing !== undefined) throw new ServiceError(`${view.nameOf(targetId)} has no copy of ${formatName(missing)}`);
   for (const unit of group.units) {
     const pin = view.fleet.pin(unit);

@@ -30,16 +30,7 @@ import { requireWantedTime } from "./shortfall.ts";
 import { listChoicesOf, planRestores } from "./sources.ts";
 import { hasSurvived } from "./survivors.ts";
 import type { Situation } from "./transaction.ts";
-import {
-  findGroup,
-  formatName,
-  formatUnit,
-  type Group,
-  isCreated,
-  listTouching,
-  listUsers,
-  readVolumes,
-} from "./usage.ts";
+import { findGroup, formatName, formatUnit, type Group, isNeeded, listTouching, readVolumes } from "./usage.ts";
 
 /** The commit compares one key for each volume and three for each unit, and etcd allows 128. */
 const COMMIT_KEYS_MAX = 120;
@@ -93,7 +84,6 @@ const PLANNERS = {
     const { view, volumes, first } = subject;
     const operation = addRecoveryChoices(view, subject.operation);
     const { machineId: targetId = first.machineId, forgetData = [], choices = [], backup } = operation.request;
-    const needsData = (volume: VolumeRecord) => isCreated(view, volume) && listUsers(view, volume).length > 0;
     // A restore may have given up all backups of a volume.
     const queries = [{ atMs: Infinity }, { atMs: operation.request.atMs ?? Infinity, id: backup }];
     const hasBackup = (volume: VolumeRecord) => queries.some((query) => findLastBackup(volume, query) !== undefined);
@@ -101,7 +91,7 @@ const PLANNERS = {
       (volume) =>
         volumes.length === 1 ||
         choices.some((one) => one.volume === volume.id) ||
-        (!forgetData.includes(volume.id) && (hasBackup(volume) || needsData(volume))),
+        (!forgetData.includes(volume.id) && (hasBackup(volume) || isNeeded(view, volume, operation))),
     );
     const plan = planRestores(view, operation, wanted, targetId);
     if (operation.cause === "user") requireWantedTime(subject, listChoicesOf(plan), operation.request);

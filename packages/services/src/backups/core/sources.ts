@@ -149,7 +149,8 @@ export function chooseBackups(view: ServiceView, query: Query, volumes: readonly
   const isPassenger = (volume: VolumeRecord) =>
     !isUsed(volume) && volumes.some(isUsed) && findLastBackup(volume, { atMs, id: request.backup }) === undefined;
   const choose = (volume: VolumeRecord) => {
-    const choice = chooseBackup(view, volume, { ...query, request: isPassenger(volume) ? {} : request });
+    const own = isPassenger(volume) ? { machineId: request.machineId } : request;
+    const choice = chooseBackup(view, volume, { ...query, request: own });
     if (query.cause !== "recovery" && (id ?? from) === undefined) refuseSkippedLog(view, volume, choice);
     return choice;
   };

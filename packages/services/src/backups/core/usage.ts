@@ -1,7 +1,7 @@
 // Which units use which volumes. The pins are the source of truth.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import type { OperationRecord, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
 import { containerMounts, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
@@ -85,6 +85,17 @@ export function listUsers(view: ServiceView, place: Place): UnitName[] {
     .map(([name]) => name)
     .filter(isUser)
     .sort();
+}
+
+/**
+ * Reports whether a service would miss the data of a volume. A destroyed one may return, and so may a replica that was
+ * scaled away. But nobody can be asked about those during a recovery.
+ */
+export function isNeeded(view: ServiceView, volume: Place, { cause }: Pick<OperationRecord, "cause">): boolean {
+  if (!isCreated(view, volume)) return false;
+  if (listUsers(view, volume).length > 0) return true;
+  const isAbsent = (unit: UnitName) => view.fleet.unit(unit) === undefined && !volume.formerUsers?.includes(unit);
+  return cause !== "recovery" && listPins(view, volume).some(([unit]) => isAbsent(unit));
 }
 
 /** Returns undefined if the unit has no file at present. */
