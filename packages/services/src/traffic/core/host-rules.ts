@@ -125,8 +125,10 @@ function listWays(all: readonly ServiceRecord[]): Way[] {
   const live = records.filter(({ phase }) => phase !== "destroying");
   const leaving = records.filter(({ phase }) => phase === "destroying");
   const isProven = (record: ServiceRecord, way: Way) => !isNew(record) && !isUntried(record, way);
+  // A paused service keeps its ways, even if a rollback has made their receiver forget that it was waiting for them.
+  const pausedFirst = live.toSorted((a, b) => Number(b.phase === "paused") - Number(a.phase === "paused"));
   const candidates = [
-    ...live.flatMap((record) => listFirstWays(record).filter((way) => isProven(record, way))),
+    ...pausedFirst.flatMap((record) => listFirstWays(record).filter((way) => isProven(record, way))),
     ...live.flatMap((record) => listOwnWays(record).filter((way) => isProven(record, way))),
     ...live.flatMap((record) => listAwaitedWays(record, live)),
     ...leaving.flatMap((record) => listOwnWays(record).filter((way) => isProven(record, way))),
