@@ -14,7 +14,10 @@ export function hasReturnedToBefore({ replaced }: VolumeRecord, migration: Servi
   const code = findCode(migration, migration.wanted.revision);
   // Only the last runs are kept. The code has first run soon after it was deployed.
   const first = migration.history.find(({ revision }) => findCode(migration, revision) === code);
-  const events = runs.length > 0 ? runs : [first ?? { createdMs: 0 }];
+  const events: Pick<Run, "createdMs" | "end">[] = runs.length > 0 ? runs : [{ createdMs: first?.createdMs ?? 0 }];
   const gaps = replaced?.gaps ?? [];
-  return events.every(({ createdMs }) => gaps.some(({ fromMs, untilMs }) => fromMs < createdMs && createdMs < untilMs));
+  // Data from the middle of a run lacks the rest of it.
+  return events.every(({ createdMs, end }) =>
+    gaps.some(({ fromMs, untilMs }) => fromMs < (end?.atMs ?? createdMs) && createdMs < untilMs),
+  );
 }
