@@ -54,10 +54,13 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
   // Like a user, a project that a deploy has removed stays out if that deploy fails.
   const granting = record.isRolledBack ? specs : [wanted];
   const published = publishing.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
+  const listeners = specs.flatMap(({ settings }) => settings.listeners);
+  // These are the other half of the published ports, and close with them.
+  const ipv6Ports = publishing.flatMap(({ settings }) => settings.ipv6Ports ?? []);
   return {
     service: name,
     hosts,
-    ports: [...new Set(specs.flatMap(listProxyPorts))],
+    ports: [...new Set([...listeners, ...ipv6Ports].map(({ port }) => port))],
     published: published.length === 0 ? undefined : published.flat(),
     inside: readInside(view, record),
     allowFrom: [...new Set(granting.flatMap(({ settings }) => settings.allowFrom))],

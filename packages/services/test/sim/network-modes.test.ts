@@ -20,7 +20,7 @@ async function start() {
     await user.deploy(...args);
     await user.settle();
   };
-  return { user, deploy };
+  return { sim, user, deploy };
 }
 
 it("asks before a rollback from the machine's network leaves a service without a port", async () => {
@@ -74,4 +74,16 @@ it("does not bring a pruned service back into the machine's network that it had 
   await deploy([{ ...WEB, network: "bridge" }, site]);
   await deploy([{ ...site, version: 2 }], { isPruning: true });
   await expect(user.call("rollbackProject", { release: 1 }, "shop")).rejects.toThrow("network of its machine again");
+});
+
+it("does not reopen an IPv6 port that a paused deploy has closed", async () => {
+  const { sim, user, deploy } = await start();
+  const closed = { ...LISTENING, listeners: [], mounts: { "/data": "shop_rows" } };
+  await deploy([{ ...closed, ipv6Ports: [{ port: 8123, target: 8123 }] }]);
+  await user.deploy([{ ...closed, version: 2, behaviour: "unready" }]);
+  await sim.fleet.until("the deploy has paused", () => sim.view.get("service", "shop-web")?.phase === "paused");
+  await user.call("rollbackProject", { isForced: true }, "shop");
+  await user.settle();
+  expect(await user.listRunning("web")).toEqual(["v1"]);
+  expect(sim.view.get("service", "shop-web")?.wanted.settings.ipv6Ports).toEqual([]);
 });
