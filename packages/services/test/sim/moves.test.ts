@@ -57,12 +57,23 @@ it.each([
   await expect(move("m4")).rejects.toThrow(new RegExp(`db@1 cannot run on m4: .*${reason}`));
 });
 
-it("asks before the undo of a move sets back the volume of another service", async () => {
-  const db = { ...DATABASE, mounts: { "/data": "rows", "/socket": "socket" } };
-  const web = { ...DATABASE, name: "web", mounts: { "/data": "uploads", "/socket": "socket" } };
-  const { sim, move } = await start(db, web);
+it.each([
+  ["a shared socket", { "/socket": "socket" }, {}],
+  ["a reader of both", {}, { "/rows": "rows:ro", "/uploads": "uploads:ro" }],
+])("asks before the undo of a move sets back another service that is tied by %s", async (_, shared, read) => {
+  const db = { ...DATABASE, mounts: { "/data": "rows", ...shared } };
+  const web = { ...DATABASE, name: "web", mounts: { "/data": "uploads", ...shared } };
+  const { sim, move } = await start(db, web, { ...DATABASE, name: "dump", replicas: 0, declared: [], mounts: read });
   await move("m3");
-  await expect(sim.submit((now) => orderUndo(now, "uploads", {}))).rejects.toThrow("rows would be set back too");
+  for (const name of ["uploads", "web"])
+    await expect(sim.submit((now) => orderUndo(now, name, {}))).rejects.toThrow("rows would be set back too");
+});
+
+it("refuses an undo while the volume is being moved", async () => {
+  const { sim, move } = await start(DATABASE);
+  await move("m3");
+  await sim.submit((now) => orderMove(now, "db@1", { machineId: "m2" }));
+  await expect(sim.submit((now) => orderUndo(now, "db", {}))).rejects.toThrow("is being replaced or moved");
 });
 
 it("refuses a machine that does not fit, before it stops anything", async () => {

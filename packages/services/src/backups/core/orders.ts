@@ -28,7 +28,7 @@ import { queueLogBackup } from "./state.ts";
 import { listSurvivors } from "./survivors.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
-import { findGroup, formatName, isCreated, listPins, listUsers } from "./usage.ts";
+import { findGroup, formatName, isCreated, listUsers } from "./usage.ts";
 
 const OPEN_MAX = 500;
 
@@ -177,6 +177,7 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   );
   const survivors = new Set(named.flatMap((volume) => listSurvivors(situation.view, volume)));
   if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
+  if (id === undefined) for (const volume of named) requireSettled(situation.view, volume);
   if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
   if (id === undefined) requireOwnCopy(situation.view, findVolumes(situation, name), named);
   requireAllCopies(situation.view, named, choose);
@@ -230,13 +231,13 @@ function requireOwnCopy(view: ServiceView, named: readonly VolumeRecord[], tied:
     volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
   const own = findLast(named);
   if (own === undefined) return;
-  const users = named.flatMap((volume) => listPins(view, volume)).map(([unit]) => unit);
+  const listWriters = ({ writers = [] }: VolumeRecord) => writers.map(({ unit }) => unit);
+  const written = named.map(listWriters).filter((writers) => writers.length > 0);
+  // A service that only reads the named volumes, or shares a single one of them, is another service.
+  const isOwner = (unit: string) => written.length > 0 && written.every((writers) => writers.includes(unit));
   const isReplacedSince = (volume: VolumeRecord) => findLast([volume, ...named])?.operation !== own.operation;
-  const isOfOthers = (volume: VolumeRecord) => {
-    // The pins also name the services that have been destroyed.
-    const ofVolume = listPins(view, volume).map(([unit]) => unit);
-    return ofVolume.length > 0 && !ofVolume.some((unit) => users.includes(unit));
-  };
+  const isOfOthers = (volume: VolumeRecord) =>
+    !named.includes(volume) && listWriters(volume).length > 0 && !listWriters(volume).some(isOwner);
   const others = tied.filter((volume) => isReplacedSince(volume) || isOfOthers(volume)).map(formatName);
   if (others.length > 0)
     throw new ServiceError(
@@ -313,11 +314,20 @@ export function orderRemoval(situation: Situation, name: string, request: Reques
   const existing = named.filter(({ isRemoved }) => !isRemoved);
   const volume = requireUnambiguous(name, existing.length > 0 ? existing : named);
   // The removal would wait for its turn, and then delete data and copies that the user has not seen.
-  if (isBeingReplaced(situation.view, volume))
-    throw new ServiceError(
-      `the data of ${formatName(volume)} is being replaced or moved. Wait until that has ended, or cancel it (see: fleetctl volume operations)`,
-    );
+  if (isBeingReplaced(situation.view, volume)) throw refuseBusy(volume);
   return [{ kind: "remove", volumes: [volume], request }];
+}
+
+const refuseBusy = (volume: VolumeRecord) =>
+  new ServiceError(
+    `the data of ${formatName(volume)} is being replaced or moved. Wait until that has ended, or cancel it (see: fleetctl volume operations)`,
+  );
+
+/** An undo would wait for its turn, and then take back another operation than the user has meant. @throws ServiceError */
+function requireSettled(view: ServiceView, volume: VolumeRecord): void {
+  // A repeated undo joins the one that is under way.
+  const isRepeated = listOpen(view).some(({ kind, volumes }) => kind === "undo" && volumes.includes(volume.id));
+  if (!isRepeated && isBeingReplaced(view, volume)) throw refuseBusy(volume);
 }
 
 function isBeingReplaced(view: ServiceView, { id }: VolumeRecord): boolean {
