@@ -176,10 +176,12 @@ export function orderUndo(situation: Situation, name: string, request: Request):
     (volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId,
   );
   const survivors = new Set(named.flatMap((volume) => listSurvivors(situation.view, volume)));
-  if (id === undefined && survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
-  if (id === undefined) for (const volume of named) requireSettled(situation.view, volume);
-  if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
-  if (id === undefined) requireOwnCopy(situation.view, findVolumes(situation, name), named);
+  if (id === undefined) {
+    if (survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
+    for (const volume of named) requireSettled(situation.view, volume);
+    for (const volume of named) requireOneWayBack(situation.view, volume);
+    requireOwnCopy(situation.view, findVolumes(situation, name), named);
+  }
   requireAllCopies(situation.view, named, choose);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
