@@ -84,7 +84,9 @@ export class BackupCheck implements Check {
     for (const service of command.file.filter(isBroken)) {
       const volume = findVolume(service);
       if (volume === undefined || !this.#damaged.has(service.name) || this.#damagedBefore.has(service.name)) continue;
-      const backup = made.find((one) => one.volume === nameVolume(volume) && one.cause.includes("deploy"));
+      // Each service of the deploy may have got its own backup.
+      const ofDeploy = made.filter((one) => one.volume === nameVolume(volume) && one.cause.includes("deploy"));
+      const backup = ofDeploy.find(({ isProtected }) => isProtected) ?? ofDeploy[0];
       if (backup !== undefined) this.#guarded.set(service.name, { backup, isInPoint: isInPoint(now, backup) });
     }
   }

@@ -184,6 +184,16 @@ export class HostCheck implements Check {
     return this.#model.listFiles(name).every(({ keys }) => (keys.users ?? keys.from ?? keys.admin) === undefined);
   }
 
+  /** A paused service limits a host that it is giving up with its new lists. No file has meant those for the paths below. */
+  #isBelowDroppedHost(file: readonly Service[], { table, services }: Observation): boolean {
+    const dropped = (table?.ingress?.hosts ?? []).filter((rule) => {
+      const name = unqualify(rule.service);
+      const latest = this.#model.latest.get(name);
+      return services.get(name)?.phase === "paused" && latest !== undefined && !this.#isBelowFile(rule, [latest]);
+    });
+    return file.flatMap(listRules).some((rule) => listEnclosing(dropped, rule).length > 0);
+  }
+
   #isBelowFile(rule: HostRule, file: readonly Service[]): boolean {
     return listEnclosing(file.flatMap(listRules), rule).length > 0;
   }
@@ -296,7 +306,7 @@ export class HostCheck implements Check {
     // A paused service keeps its hosts, and the status of the one that waits for them says so.
     const isWaiting = ({ name }: Service) =>
       now.services.get(name)?.amendments?.some((note) => note.includes("is paused"));
-    if (file.some(isWaiting)) return;
+    if (file.some(isWaiting) || this.#isBelowDroppedHost(file, now)) return;
     this.#verifyInherited(file, now);
     const expected = visit(combineRules(file, now));
     const found = visit(now.table.ingress?.hosts);

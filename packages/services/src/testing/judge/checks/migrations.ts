@@ -25,6 +25,8 @@ export class MigrationCheck implements Check {
   readonly #fallbacks = new Map<string, number>();
   /** Whether the restore of a single volume may be under way. Its data is meant for whatever code runs when it ends. */
   #isRestoringVolume = false;
+  /** A simulated migration succeeds even without its database. A real one fails, so the schemas mean nothing afterwards. */
+  #hasMigratedNothing = false;
 
   constructor(cluster: Cluster, model: Model, ledger: Ledger) {
     this.#cluster = cluster;
@@ -33,6 +35,7 @@ export class MigrationCheck implements Check {
   }
 
   fits(service: string, version: number, schema = this.#ledger.readSchema()): boolean {
+    if (this.#hasMigratedNothing) return true;
     return this.#schemas.get(`${service} ${version}`)?.has(schema) ?? true;
   }
 
@@ -82,6 +85,9 @@ export class MigrationCheck implements Check {
     const migration = file.find(({ name }) => name === MIGRATION);
     const isRepeated = before.services.get(MIGRATION)?.image === `${MIGRATION}:${migration?.version}`;
     const pending = wasAtRest ? undefined : this.#model.latest.get(MIGRATION);
+    // The user has said that this code no longer needs the migration.
+    for (const service of file)
+      if (!needsMigration(service)) this.#schemas.delete(`${service.name} ${service.version}`);
     for (const { name, version } of file.filter(needsMigration)) {
       const schemas = this.#schemas.getOrInsertComputed(`${name} ${version}`, () => new Set());
       if (migration !== undefined) schemas.add(migration.version);
@@ -110,9 +116,8 @@ export class MigrationCheck implements Check {
   #migrate(schema: number): void {
     for (const { service, version } of this.#cluster.listUnits()) this.#allow(service, version, schema);
     for (const [service, version] of [...this.#lastRun, ...this.#lastServed]) this.#allow(service, version, schema);
-    // A simulated job succeeds even without its database, whose files then keep the earlier schema.
-    if (this.#model.latest.has("db") && !this.#cluster.listUnits().some(({ service }) => service === "db"))
-      for (const schemas of this.#schemas.values()) if (schemas.has(schema)) schemas.add(this.#ledger.readSchema());
+    const isDatabaseUp = this.#cluster.listUnits().some(({ service }) => service === "db");
+    if (this.#model.latest.has("db") && !isDatabaseUp) this.#hasMigratedNothing = true;
     const isRepeated = schema === this.#ledger.readSchema();
     this.#ledger.migrate(schema);
     if (isRepeated) return;
