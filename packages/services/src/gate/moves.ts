@@ -47,7 +47,8 @@ export function noteMoves(next: NextState): void {
     if (isDeploy) checkPublished(next, proposal);
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
     for (const move of moves.filter(({ from }) => from !== name)) {
-      forgetEarlierMove(next, move);
+      // The service that gives something up may have taken it from the receiver once.
+      forgetMove(next, move.from, move.subject);
       keepPathsRestricted(next, move);
     }
   }
@@ -79,12 +80,12 @@ function refuseIdleSuccessor(next: NextState, successor: Proposal, { from, subje
   );
 }
 
-/** The service that gives something up may have taken it from the receiver once. That move is over. */
-function forgetEarlierMove(next: NextState, { from, subject }: Move): void {
-  const { wanted } = next.get(from);
+/** Ends a move for good, so that it does not begin again if its receiver gets the subject in another way. */
+function forgetMove(next: NextState, receiver: string, subject: string): void {
+  const { wanted } = next.get(receiver);
   const earlier = wanted.amendments?.moves ?? [];
   const moves = earlier.filter((one) => one.subject !== subject);
-  if (moves.length < earlier.length) next.update(from, { wanted: amend(wanted, wanted.settings, { moves }) });
+  if (moves.length < earlier.length) next.update(receiver, { wanted: amend(wanted, wanted.settings, { moves }) });
 }
 
 /** As long as the first service answers at a host that it gives up, the restricted paths below keep their lists. */
@@ -217,7 +218,10 @@ export function undoFailedMoves(next: NextState): void {
         .list()
         .some(({ name, wanted }) => !isParty(name, difference, move) && isAskedFor(wanted, move));
       if (isWanted || !giveBack(next, move)) continue;
-      if (difference.name !== move.from) giveUp(next, difference.name, move.subject);
+      if (difference.name !== move.from) {
+        giveUp(next, difference.name, move.subject);
+        forgetMove(next, difference.name, move.subject);
+      }
       if (move.isReplacing) cancelReplacement(next, move.from);
     }
   }
