@@ -113,7 +113,11 @@ function selectVolumes(
 
 export function orderMove(situation: Situation, name: string, request: Request): UserOrder[] {
   const volumes = selectVolumes(situation, name, () => true);
-  return volumes[0]?.machineId === request.machineId ? [] : [{ kind: "move", volumes, request }];
+  if (volumes[0]?.machineId !== request.machineId) return [{ kind: "move", volumes, request }];
+  // The volumes are on that machine now, but may be about to leave it.
+  const busy = volumes.find((volume) => isBeingReplaced(situation.view, volume));
+  if (busy !== undefined) throw refuseBusy(busy);
+  return [];
 }
 
 /**
