@@ -1,12 +1,12 @@
 // A stopped service has no unit, and neither has a job between its runs. Both must be able to start where their volumes go.
 import type { Job } from "@keelson/fleet";
 import type { ServiceView } from "@keelson/service-records/core";
-import { parseReplicaUnit, type Spec } from "@keelson/service-records/schemas";
+import { parseReplicaUnit, type Spec, type VolumeRecord } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
-import { findService, type Group, listUsers } from "./usage.ts";
+import { findService, listUsers } from "./usage.ts";
 
-/** Returns what the scheduler would be asked to place if the idle users of a group's volumes started now. */
-export function listIdleJobs(view: ServiceView, { volumes }: Group): Job[] {
+/** Returns what the scheduler would be asked to place if the idle users of some volumes started now. */
+export function listIdleJobs(view: ServiceView, volumes: readonly VolumeRecord[]): Job[] {
   const users = new Set(volumes.flatMap((volume) => listUsers(view, volume)));
   const idle = [...users].filter((unit) => view.fleet.unit(unit) === undefined);
   return idle.flatMap((unit) => {

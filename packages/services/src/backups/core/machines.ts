@@ -73,19 +73,25 @@ export function explainUnfit(view: ServiceView, group: Group, targetId: MachineI
     return `${target} has another volume ${formatName(rival)}. If you do not need it, run fleetctl volume rm ${rival.id}`;
   const cluster = view.fleet.cluster();
   const isMoving = (unit: string) => group.units.includes(unit);
+  const residents = listIdleJobs(view, listVolumesOn(view, targetId));
   const { waiting } = reconcile({
     ...cluster,
     jobs: [
       ...cluster.jobs.map((job) => (isMoving(job.name) ? { ...job, target: undefined } : job)),
-      ...listIdleJobs(view, group),
+      ...listIdleJobs(view, group.volumes),
+      ...residents.filter(({ name }) => !isMoving(name)),
     ],
     pins: new Map(
       [...view.fleet.pins()].map(([unit, pin]) => [unit, isMoving(unit) ? { ...pin, machineId: targetId } : pin]),
     ),
   });
+  const explain = (unit: string) => waiting.get(unit)?.replace(/^volume .*?\): |\. To run the unit elsewhere.*/g, "");
   const refused = group.units.find((unit) => waiting.has(unit));
-  const reason = waiting.get(refused ?? "")?.replace(/^volume .*?\): |\. To run the unit elsewhere.*/g, "");
-  return refused && `${formatUnit(refused)} cannot run on ${target}: ${reason}`;
+  if (refused !== undefined) return `${formatUnit(refused)} cannot run on ${target}: ${explain(refused)}`;
+  if (!residents.some(({ name }) => waiting.has(name))) return undefined;
+  const withoutMove = reconcile({ ...cluster, jobs: [...cluster.jobs, ...residents] });
+  const displaced = residents.find(({ name }) => waiting.has(name) && !withoutMove.waiting.has(name))?.name;
+  return displaced && `${formatUnit(displaced)} could no longer start on ${target}: ${explain(displaced)}`;
 }
 
 /** Returns `wanted`, or else the machine with the most room, preferably one with the same role and not the one with the backups. @throws ServiceError */
