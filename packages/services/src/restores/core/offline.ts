@@ -38,7 +38,7 @@ export function checkCordons(view: ServiceView, { project, choices }: ProjectRes
   const ids = choices.map(({ volume }) => volume);
   for (const volume of readVolumes(view, ids)) {
     const isCordoned = Object.keys(view.fleet.cordonsOf(volume.machineId)).length > 0;
-    if (!isCordoned || isOnOfflineMachine(view, volume) || listUsers(view, volume).length === 0) continue;
+    if (!isCordoned || isOnOfflineMachine(view, volume)) continue;
     const machine = view.nameOf(volume.machineId);
     throw new ServiceError(
       `${formatName(volume)} is on ${machine}, which is cordoned, so ${project} would not start again. First run fleetctl uncordon ${machine}, or add --force`,
