@@ -37,7 +37,7 @@ export function chooseFallback(
 }
 
 /** If a deploy or a restart interrupts scaling and then fails, the new number of replicas stays. */
-function keepScaling({ good, wanted }: ServiceRecord, next: Spec): Spec | undefined {
+export function keepScaling({ good, wanted }: ServiceRecord, next: Spec): Spec | undefined {
   const isScaling = good !== undefined && good.release === wanted.release && isOtherVersion(wanted, next);
   return isScaling ? withReplicas(good, wanted.settings.replicas) : good;
 }

@@ -29,6 +29,7 @@ import type { NextState } from "../../gate/next-state.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";
 import { listMoves } from "../../traffic/core/moves.ts";
+import { keepScaling } from "./fallback.ts";
 import { listForeignGuards } from "./lost-lists.ts";
 import { isEffective } from "./prerequisites.ts";
 import { putRelease } from "./storage.ts";
@@ -288,7 +289,8 @@ function listSettled(next: NextState, { services }: ReleaseRecord): ReleaseRecor
 /** Marks the wanted state of a service as that of a release. If its rollout is already complete, so is its part of the deployment. */
 function joinRelease(view: ServiceView, record: ServiceRecord, release: number): ServiceRecord {
   const wanted = { ...record.wanted, release };
-  const good = record.phase === "deployed" ? wanted : record.good && joinOlderSpec(record.good, release - 1);
+  const fallback = keepScaling(record, wanted);
+  const good = record.phase === "deployed" ? wanted : fallback && joinOlderSpec(fallback, release - 1);
   // An earlier deployment prunes only the generation that it has seen.
   const generation = record.generation + Number(awaitsPruning(view, record));
   return { ...leaveOlderAtomic(record), generation, wanted, good };
