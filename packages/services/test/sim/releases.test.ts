@@ -154,6 +154,18 @@ it("reverts an atomic deploy when a replica crashes shortly after the rollout, a
   expect(read()?.failure).toMatchObject({ unit: "shop-web@1.service" });
 });
 
+it("reports a late crash in an atomic deploy, even if a volume keeps the service from returning", async () => {
+  const data = { mounts: { "/data": "data" } };
+  const { sim, user, crash, listRunning, listPhases } = await start([web(1, data)]);
+  await user.deploy([web(2, data)], { isAtomic: true });
+  await sim.fleet.until("the rollout is complete", () => listPhases().at(-1) === "observing");
+  await sim.fleet.run(30_000);
+  crash("shop-web@1.service");
+  await user.settle();
+  expect(listPhases()).toEqual(["deployed", "failed"]);
+  expect(await listRunning()).not.toContain("v1");
+});
+
 it("fails a plain deploy whose replica stays down after its rollout, and again when it is repeated", async () => {
   const { sim, user, finish, read, crash, listPhases } = await start([web(1), worker(1)]);
   const file = [web(2, { minReadyMs: 20_000 }), worker(2)];

@@ -22,7 +22,7 @@ import { listMembers } from "../../core/history.ts";
 import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from "../../core/older-versions.ts";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
-import { findCode, hasRun } from "../../core/revisions.ts";
+import { findCode, hasRun, isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
 import { keepInherited } from "../../gate/inherited-lists.ts";
 import type { NextState } from "../../gate/next-state.ts";
@@ -33,7 +33,6 @@ import { keepScaling } from "./fallback.ts";
 import { listForeignGuards } from "./lost-lists.ts";
 import { isEffective } from "./prerequisites.ts";
 import { putRelease } from "./storage.ts";
-import { explainIrreversible } from "./undo.ts";
 
 /** How long an atomic deploy watches its services after their rollouts, and how long a replica must run after a crash. */
 export const OBSERVE_MS = 45_000;
@@ -204,12 +203,13 @@ class ReleaseDraft {
     const { id, cause, isAtomic, hasMore } = this.#command;
     const services = { ...this.#begun?.services };
     for (const change of members) services[change.proposal.name] = this.#describe(next, change);
-    const canRevert = Object.entries(services).some(([name, { before }]) => {
+    // Even a service that cannot be reverted is watched, so that the command reports its crash.
+    const isWatched = Object.entries(services).some(([name, { before }]) => {
       const record = next.find(name);
-      if (record === undefined) return false;
+      if (record === undefined || isAtomic !== true) return false;
       // A renamed service can return to the one that it replaces.
       const isReplacing = listMoves(record).some((move) => move.isReplacing);
-      return (this.#command.isAtomic && isReplacing) || explainIrreversible(this.#view, record, before) === undefined;
+      return isReplacing || (before !== undefined && !isMigration(record.wanted));
     });
     return {
       project: this.#project,
@@ -218,7 +218,7 @@ class ReleaseDraft {
       phase: hasMore ? "recording" : "rolling-out",
       isAtomic,
       // A crash after a rollback is no reason to return to what the user has just left.
-      observeMs: canRevert && cause === undefined ? OBSERVE_MS : undefined,
+      observeMs: isWatched && cause === undefined ? OBSERVE_MS : undefined,
       services,
       inherited: this.#begun?.inherited ?? listForeignGuards(this.#view, this.#project),
       orphans: Object.fromEntries(this.#listOrphans(next).map(({ name, generation }) => [name, generation])),
