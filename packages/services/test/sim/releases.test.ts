@@ -166,6 +166,18 @@ it("reports a late crash in an atomic deploy, even if a volume keeps the service
   expect(await listRunning()).not.toContain("v1");
 });
 
+it("runs an unchanged migration again when its database gets another volume", async () => {
+  const createFile = (mounts: Record<string, string>): FileService[] => [
+    { name: "db", version: 1, mounts },
+    { name: "migrate", version: 1, isJob: true, after: ["db"] },
+  ];
+  const { user, finish, read } = await start(createFile({ "/data": "first" }));
+  await finish(user.deploy(createFile({ "/data": "first", "/extra": "extra" })));
+  expect(read("migrate")?.runs).toHaveLength(1);
+  await finish(user.deploy(createFile({ "/data": "second", "/extra": "extra" }), { forgetData: ["first"] }));
+  expect(read("migrate")?.runs).toHaveLength(2);
+});
+
 it("fails a plain deploy whose replica stays down after its rollout, and again when it is repeated", async () => {
   const { sim, user, finish, read, crash, listPhases } = await start([web(1), worker(1)]);
   const file = [web(2, { minReadyMs: 20_000 }), worker(2)];
