@@ -1,7 +1,16 @@
 // Decides which releases, deployments, pruned services and exposures a project no longer needs.
 import type { Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import { isOpen, listDeployments, listStoredReleases, nameRelease, readReleases } from "../../core/catalog.ts";
+import {
+  findDeployment,
+  isOpen,
+  listDeployments,
+  listStoredReleases,
+  nameRelease,
+  readReleases,
+} from "../../core/catalog.ts";
+import { listMembers } from "../../core/history.ts";
+import { isMigration } from "../../core/revisions.ts";
 import { deleteRelease, deleteUnusedBaselines } from "./storage.ts";
 
 const RELEASES_KEPT = 10;
@@ -9,12 +18,27 @@ const RELEASES_KEPT = 10;
 const SUCCESSES_KEPT = 2;
 const WRITES_MAX = 100;
 
+/**
+ * Returns the releases that tell whether a migration may run again, or must: its last deploy, and the rollback or the
+ * restore that has left it behind. Any number of deploys of other services may have followed.
+ */
+function listMigrationFacts(view: ServiceView, project: string): number[] {
+  const migrations = listMembers(view, project).filter(({ wanted }) => isMigration(wanted));
+  const returns = listStoredReleases(view, project).filter(({ cause }) => cause !== undefined);
+  return migrations.flatMap((migration) => {
+    const last = findDeployment(view, migration)?.release;
+    const firstReturn = returns.find(({ number }) => number >= (migration.wanted.release ?? 0))?.number;
+    return [last, firstReturn].filter((number) => number !== undefined);
+  });
+}
+
 function listExpiredNumbers(view: ServiceView, project: string, isInUse: boolean): number[] {
   const deployments = new Map(listDeployments(view, project).map((one) => [one.release, one]));
   const stored = listStoredReleases(view, project).map(({ number }) => number);
   const numbers = [...new Set([...stored, ...deployments.keys()])].sort((a, b) => a - b);
   const successes = numbers.filter((number) => (deployments.get(number)?.phase ?? "deployed") === "deployed");
   const kept = isInUse ? [...numbers.slice(-RELEASES_KEPT), ...successes.slice(-SUCCESSES_KEPT)] : [];
+  kept.push(...listMigrationFacts(view, project));
   const open = [...deployments.values()].filter(isOpen).map(({ release }) => release);
   return numbers.filter((number) => !kept.includes(number) && !open.includes(number));
 }
