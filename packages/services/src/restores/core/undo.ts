@@ -3,11 +3,13 @@
 import { requireFeature, type ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import { hashCode } from "../../backups/core/code.ts";
 import { isHolding } from "../../backups/core/holds.ts";
 import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
 import { findCopy, identifyCopy } from "../../backups/core/old-copies.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../../backups/core/usage.ts";
+import { listStoredReleases } from "../../core/catalog.ts";
 import { findUndoable, isProjectName, listAllServices, listReplaced, requireIdle, storeRestore } from "./orders.ts";
 
 /** What an undo returns to. The volumes are grouped by the operations that have replaced them. */
@@ -104,6 +106,20 @@ function requireVolumes(
   }
 }
 
+/** An undo leaves a volume alone that its restore has not replaced. Later deploys may have migrated it. @throws ServiceError */
+function requireUnmigrated(view: ServiceView, project: string, { groups, release = "", atMs }: Target): void {
+  const deploys = listStoredReleases(view, project).filter(({ cause }) => cause === undefined);
+  if (!deploys.some(({ createdMs }) => createdMs > atMs)) return;
+  const codes = view.get("saved", release)?.volumes ?? {};
+  const returning = groups.flat();
+  const staying = readVolumes(view, Object.keys(codes)).filter((one) => !returning.includes(one) && !one.isOnlyRead);
+  const changed = staying.find((volume) => ![undefined, codes[volume.id]].includes(hashCode(view, volume)));
+  if (changed !== undefined)
+    throw new ServiceError(
+      `a later deploy may have changed the volume ${formatName(changed)}, which has no copy from before the restore. Use a restore point instead (see: fleetctl backup list ${project}), or add --force to start the earlier release on that data`,
+    );
+}
+
 /**
  * Starts the return of a project to the data and the release from before a restore, by default its last one.
  *
@@ -122,8 +138,10 @@ export function orderProjectUndo(
   const isSame = (operation: string) => view.get("operation", operation)?.request.backup === id;
   if (isUnderway && last.operations.every(isSame)) return last;
   requireIdle(view, project);
-  const { groups, release, atMs } =
+  const target =
     id === undefined ? findLastTarget(view, project) : findChosenTarget(view, project, id, request.isForced);
+  const { groups, release, atMs } = target;
+  if (request.isForced !== true) requireUnmigrated(view, project, target);
   requireVolumes(view, project, release, groups.flat());
   const draft: ProjectRestore = {
     id: createId(),
