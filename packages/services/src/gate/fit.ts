@@ -75,7 +75,10 @@ function checkSkippedMigration({ view, consent }: NextState, service: ServiceRec
 
 /** Refuses to run a job by hand whose deploy has failed because of a migration. @throws ServiceError */
 export function checkManualRun(view: ServiceView, job: ServiceRecord): void {
-  const { name, wanted, isReverted } = job;
+  const { name, wanted } = job;
+  // A start or a new secret ends `isReverted`, but does not bring the deployed code back.
+  const deployed = findCode(job, readOwn(findDeployment(view, job)?.services ?? {}, name)?.revision);
+  const isReverted = job.isReverted || (deployed !== undefined && deployed !== findCode(job, wanted.revision));
   if (isReverted && isMigration(wanted))
     throw new ServiceError(
       `the last deploy of ${name} has failed, so this would run its previous revision. Deploy the project again`,

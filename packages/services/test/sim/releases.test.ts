@@ -100,13 +100,15 @@ it("runs a one-off command once, whatever is done to it", async () => {
 });
 
 it("starts no job by hand that a failed migration has left behind", async () => {
-  const migrate: FileService = { name: "migrate", version: 1, isJob: true };
+  const migrate: FileService = { name: "migrate", version: 1, isJob: true, secrets: ["key"] };
   const report: FileService = { name: "report", version: 1, isJob: true, after: ["migrate"] };
-  const { user } = await start(
+  const { user, finish } = await start(
     [migrate, web(1, { after: ["migrate"] })],
     [{ ...migrate, version: 2, behaviour: "fail" }, web(2, { after: ["migrate"] }), report],
   );
   await expect(user.call("startRun", {}, "shop-report")).rejects.toThrow("may not understand the data");
+  await expect(user.call("startRun", {}, "shop-migrate")).rejects.toThrow("would run its previous revision");
+  await finish(user.setSecret("key", "second"));
   await expect(user.call("startRun", {}, "shop-migrate")).rejects.toThrow("would run its previous revision");
 });
 
