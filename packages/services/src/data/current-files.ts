@@ -14,10 +14,11 @@ export async function readCurrentFiles(
   for (const name of names) {
     const { wanted, phase, history } = view.get("service", name) ?? {};
     if (wanted === undefined || phase === "destroying") continue;
-    const { imageConfig, dataDirectory } = history?.find(({ revision }) => revision === wanted.revision) ?? {};
+    const { image, imageConfig, dataDirectory } = history?.find(({ revision }) => revision === wanted.revision) ?? {};
     if (wanted.hasVolumes || wanted.runtime.fenceMs !== undefined || listStoredVolumes(view, name).length > 0)
       files.set(name, {
         options: (await readRevision(store, view, name, wanted.revision)).options,
+        image,
         imageConfig,
         dataDirectory,
       });

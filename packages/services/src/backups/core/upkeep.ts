@@ -186,7 +186,8 @@ function describeWriter(view: ServiceView, unit: string, volume: VolumeRecord) {
   const service = findService(view, unit);
   const revision = replicaInfo(options)?.revision;
   if (service === undefined || service.isOneOff === true || revision === undefined) return undefined;
-  const layout = readLayout({ ...findEntry(service, revision), options }, unit);
+  const { image, imageConfig, dataDirectory } = findEntry(service, revision) ?? {};
+  const layout = readLayout({ options, image, imageConfig, dataDirectory }, unit);
   return layout.volumes.some(({ path }) => isWithin(path, volume.path)) ? { unit, layout } : undefined;
 }
 

@@ -33,6 +33,7 @@ export interface DataOptions {
 }
 
 export type Heir = Pick<Proposal, "name" | "options" | "imageConfig" | "dataDirectory"> & {
+  readonly image?: Proposal["image"];
   readonly runtime: Pick<Proposal["runtime"], "isGlobal">;
 };
 
@@ -193,7 +194,7 @@ function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout
   const holders = [...view.fleet.pins()].flatMap(([, pin]) => (pin.created.includes(volume.path) ? pin.machineId : []));
   const canReach = [volume.machineId, ...holders].some((id) => id.startsWith(machineId));
   return canReach
-    ? explainLoss(volume, layout, heir)
+    ? explainLoss(volume, layout, { ...heir, image: heir.image })
     : `would be left behind, since ${heir.name} asks for another machine`;
 }
 

@@ -3,7 +3,7 @@ import { containerMounts, parseUnitName, unnamedVolumeTarget } from "@keelson/un
 import type { Proposal } from "../../core/proposal.ts";
 import { isWithin, listUnnamedTargets, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
 
-export type Revision = Pick<Proposal, "options" | "imageConfig" | "dataDirectory"> & Partial<Pick<Proposal, "image">>;
+export type Revision = Pick<Proposal, "options" | "image" | "imageConfig" | "dataDirectory">;
 type Volume = Pick<StoredVolume, "unit" | "path">;
 
 export function readLayout({ options, image, imageConfig, dataDirectory }: Revision, unit: string): Layout {
