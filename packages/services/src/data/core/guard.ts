@@ -11,7 +11,7 @@ import { explainLoss, type Revision, readLayout } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { listVolumesOfFormerNames } from "./renamed.ts";
 import { listSharedPaths } from "./shared-storage.ts";
-import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
+import { isWithin, listStoredVolumes, listVolumes, nameVolume, overlap, type StoredVolume } from "./volumes.ts";
 import { findRivals, stripVersion } from "./writers.ts";
 
 /** What a command says about existing data. */
@@ -64,7 +64,10 @@ export function guardData(
       (loss) => before === undefined || explainLoss(loss, readLayout(before, loss.unit), before) === undefined,
     );
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
-    const inherited = findUnconfirmed(findInheritedLosses(view, proposal, options));
+    const inherited = findUnconfirmed([
+      ...findRenameLosses(view, proposal, options),
+      ...findInheritedLosses(view, proposal, before),
+    ]);
     problems.push(...inherited.map((loss) => refusal(proposal, "", describe(view, loss)).message));
     return unpinLosses(view, proposal, losses, options);
   });
@@ -219,29 +222,36 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
   });
 }
 
-/** A new service on a volume whose writers have all been destroyed is their heir, as in a rename without `--prune`. */
-function findInheritedLosses(view: ServiceView, proposal: Proposal, options: DataOptions): Loss[] {
+/** Returns the volumes that a new service would leave behind if it is a rename without `--prune`. */
+function findRenameLosses(view: ServiceView, proposal: Proposal, options: DataOptions): Loss[] {
   if (view.get("service", proposal.name) !== undefined || listStoredVolumes(view, proposal.name).length > 0) return [];
-  const isDestroyed = (unit: string) => {
-    const service = parseReplicaUnit(unit)?.service;
-    const record = service === undefined ? undefined : view.get("service", service);
-    return record === undefined || record.phase === "destroying";
-  };
   const deployed = (options.together ?? []).map(({ name }) => name);
   // `findOrphanLosses` checks the orphans of `--prune`.
   const orphans = options.isPruning ? [] : (options.orphans ?? []);
   const unused = listVolumesOfFormerNames(view, proposal, { deployed, orphans }).filter(
     ({ path }) => !writes(proposal, path),
   );
-  const renamed = unused.map((volume) => ({ ...volume, reason: "would be left behind if this is a rename" }));
-  const inherited = [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
-    if (isRemoved || !writes(proposal, path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];
+  return unused.map((volume) => ({ ...volume, reason: "would be left behind if this is a rename" }));
+}
+
+/** A service that begins to write to a volume whose writers have all been destroyed is their heir. */
+function findInheritedLosses(view: ServiceView, proposal: Proposal, before: Revision | undefined): Loss[] {
+  const { name } = proposal;
+  const isDestroyed = (unit: string) => {
+    const service = parseReplicaUnit(unit)?.service;
+    const record = service === undefined ? undefined : view.get("service", service);
+    return record === undefined || record.phase === "destroying";
+  };
+  // `findLosses` checks the volumes that it already has.
+  const held = findHeld(view, name, before?.options);
+  const isGained = (path: string) => writes(proposal, path) && !held.some((one) => overlap(one.path, path));
+  return [...view.all("volume").values()].flatMap(({ path, machineId, isRemoved, writers = [] }) => {
+    if (isRemoved || !isGained(path) || !writers.every(({ unit }) => isDestroyed(unit))) return [];
     const [reason] = writers.flatMap(
       ({ unit, layout }) => explainHeirLoss(view, { unit, path, machineId }, layout, proposal) ?? [],
     );
-    return reason === undefined ? [] : { unit: replicaUnit(proposal.name, 1), path, machineId, reason };
+    return reason === undefined ? [] : { unit: replicaUnit(name, 1), path, machineId, reason };
   });
-  return [...renamed, ...inherited];
 }
 
 /**
