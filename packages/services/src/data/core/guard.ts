@@ -34,7 +34,7 @@ export interface DataOptions {
 
 export type Heir = Pick<Proposal, "name" | "options" | "imageConfig" | "dataDirectory"> & {
   readonly image?: Proposal["image"];
-  readonly runtime: Pick<Proposal["runtime"], "isGlobal">;
+  readonly runtime: Pick<Proposal["runtime"], "isGlobal" | "isJob">;
 };
 
 interface Loss extends StoredVolume {
@@ -204,13 +204,18 @@ function explainHeirLoss(view: ServiceView, volume: StoredVolume, layout: Layout
 /** The data of an orphan is safe if one of the remaining services writes to it, and every new writer will find it. */
 function findOrphanLosses(view: ServiceView, orphan: string, { current, together = [] }: DataOptions): Loss[] {
   const before = current?.get(orphan);
+  // A job, such as a nightly dump, does not serve the data of a server.
+  const isJob = view.get("service", orphan)?.wanted.runtime.isJob === true;
+  const candidates = together.filter(({ runtime }) => isJob || runtime.isJob !== true);
   return findHeld(view, orphan, before?.options).flatMap((volume) => {
     const layout = findLayout(view, volume, before);
     const isBeside = (name: string) =>
       (view.fleet.pin(replicaUnit(name, 1))?.machineId ?? volume.machineId) === volume.machineId;
     const hasWritten = ({ name }: Heir) => writes({ name, options: current?.get(name)?.options ?? [] }, volume.path);
     // A service that has already written to that path on another machine has a volume of its own.
-    const writers = together.filter((heir) => writes(heir, volume.path) && (isBeside(heir.name) || !hasWritten(heir)));
+    const writers = candidates.filter(
+      (heir) => writes(heir, volume.path) && (isBeside(heir.name) || !hasWritten(heir)),
+    );
     if (writers.length === 0) return { ...volume, reason: "would be left behind" };
     const heirs = writers.filter((writer) => !hasWritten(writer));
     // No pin leads an ordinary service to the machines on which a global one has its data.
