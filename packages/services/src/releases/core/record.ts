@@ -20,7 +20,7 @@ import {
 import { findDependencies } from "../../core/dependencies.ts";
 import { listMembers } from "../../core/history.ts";
 import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from "../../core/older-versions.ts";
-import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
+import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
 import { findCode, hasRun, isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
@@ -268,11 +268,13 @@ class ReleaseDraft {
 function hasMissedDeploy(view: ServiceView, name: string): boolean {
   const present = view.get("service", name);
   if (present === undefined) return false;
-  // The restore point may be from after a deploy that this code has missed.
-  if (present.isRestored === true && !wantsReplicas(present)) return true;
   const code = findCode(present, findRunningSpec(present)?.revision);
   // A revert has returned to the code that was put aside.
-  if (present.isReverted && code === findCode(present, present.wanted.revision) && hasRun(present, code)) return false;
+  const isPutBack = present.isReverted && present.lastRun !== undefined;
+  if (isPutBack && code === findCode(present, present.wanted.revision) && hasRun(present, code)) return false;
+  // A restore or an atomic revert has brought the code back, but it has not run next to the migration of that time.
+  const hasReturned = present.isRestored === true || present.isReverted;
+  if (hasReturned && present.wanted.settings.replicas === 0) return true;
   if (present.phase !== "paused" || present.isStopped === true) return present.lastRun !== undefined;
   const hasCode = ({ options }: UnitRecord) => findCode(present, replicaInfo(options)?.revision) === code;
   return !present.wanted.runtime.isJob && ![...instancesOf(view, name)].some(hasCode);
