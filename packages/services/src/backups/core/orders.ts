@@ -242,8 +242,8 @@ function requireOwnCopy(view: ServiceView, named: readonly VolumeRecord[], tied:
   // A service that only reads the named volumes, or shares a single one of them, is another service.
   const isOwner = (unit: string) => written.length > 0 && written.every((writers) => writers.includes(unit));
   const isReplacedSince = (volume: VolumeRecord) => findLast([volume, ...named])?.operation !== own.operation;
-  const isOfOthers = (volume: VolumeRecord) =>
-    !named.includes(volume) && listWriters(volume).length > 0 && !listWriters(volume).some(isOwner);
+  // A dump or a sidecar may write to all volumes, so one further writer is enough.
+  const isOfOthers = (volume: VolumeRecord) => !named.includes(volume) && !listWriters(volume).every(isOwner);
   const others = tied.filter((volume) => isReplacedSince(volume) || isOfOthers(volume)).map(formatName);
   if (others.length > 0)
     throw new ServiceError(
