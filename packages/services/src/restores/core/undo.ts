@@ -3,13 +3,14 @@
 import { requireFeature, type ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
-import { hashCode } from "../../backups/core/code.ts";
+import { findProject, hashCode } from "../../backups/core/code.ts";
 import { isHolding } from "../../backups/core/holds.ts";
 import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
 import { findCopy, identifyCopy } from "../../backups/core/old-copies.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../../backups/core/usage.ts";
 import { listStoredReleases } from "../../core/catalog.ts";
+import { listMembers } from "../../core/history.ts";
 import { findUndoable, isProjectName, listAllServices, listReplaced, requireIdle, storeRestore } from "./orders.ts";
 
 /** What an undo returns to. The volumes are grouped by the operations that have replaced them. */
@@ -106,17 +107,23 @@ function requireVolumes(
   }
 }
 
-/** An undo leaves a volume alone that its restore has not replaced. Later deploys may have migrated it. @throws ServiceError */
-function requireUnmigrated(view: ServiceView, project: string, { groups, release = "", atMs }: Target): void {
+/** An undo shows no plan, so the user has to confirm what it does to the work of later deploys. @throws ServiceError */
+function requireNoLaterWork(view: ServiceView, project: string, { groups, release = "", atMs }: Target): void {
+  const saved = view.get("saved", release);
   const deploys = listStoredReleases(view, project).filter(({ cause }) => cause === undefined);
-  if (!deploys.some(({ createdMs }) => createdMs > atMs)) return;
-  const codes = view.get("saved", release)?.volumes ?? {};
+  if (saved === undefined || !deploys.some(({ createdMs }) => createdMs > atMs)) return;
+  const added = listMembers(view, project).filter(({ name }) => !Object.hasOwn(saved.services, name));
   const returning = groups.flat();
-  const staying = readVolumes(view, Object.keys(codes)).filter((one) => !returning.includes(one) && !one.isOnlyRead);
-  const changed = staying.find((volume) => ![undefined, codes[volume.id]].includes(hashCode(view, volume)));
-  if (changed !== undefined)
+  const own = [...view.all("volume").values()].filter((volume) => findProject(view, volume) === project);
+  const staying = own.filter((volume) => !returning.includes(volume) && !volume.isOnlyRead);
+  const changed = staying.filter((volume) => hashCode(view, volume) !== saved.volumes[volume.id]);
+  const problems = [
+    ...added.map(({ name }) => `${name} would be destroyed`),
+    ...changed.map((volume) => `the earlier release may not use or understand the data in ${formatName(volume)}`),
+  ];
+  if (problems.length > 0)
     throw new ServiceError(
-      `a later deploy may have changed the volume ${formatName(changed)}, which has no copy from before the restore. Use a restore point instead (see: fleetctl backup list ${project}), or add --force to start the earlier release on that data`,
+      `${project} has been deployed since that restore, so ${problems.join(", and ")}. Add --force to accept that, or use a restore point (see: fleetctl backup list ${project})`,
     );
 }
 
@@ -141,7 +148,7 @@ export function orderProjectUndo(
   const target =
     id === undefined ? findLastTarget(view, project) : findChosenTarget(view, project, id, request.isForced);
   const { groups, release, atMs } = target;
-  if (request.isForced !== true) requireUnmigrated(view, project, target);
+  if (request.isForced !== true) requireNoLaterWork(view, project, target);
   requireVolumes(view, project, release, groups.flat());
   const draft: ProjectRestore = {
     id: createId(),
