@@ -15,7 +15,7 @@ import { isOnline } from "../backups/core/machines.ts";
 import { isConsistent } from "../backups/core/moments.ts";
 import { matchUsers, matchVolumes } from "../backups/core/names.ts";
 import { chooseCopy } from "../backups/core/old-copies.ts";
-import { orderRestore } from "../backups/core/orders.ts";
+import { orderRestore, orderUndo } from "../backups/core/orders.ts";
 import { planOperation } from "../backups/core/plan.ts";
 import type { WantedTime } from "../backups/core/points.ts";
 import { createOperation } from "../backups/core/queue.ts";
@@ -29,7 +29,7 @@ import { readReleaseFiles } from "./controller.ts";
 import { checkCordons } from "./core/offline.ts";
 import { isProjectName, orderProjectRestore } from "./core/orders.ts";
 import { checkRelease } from "./core/release.ts";
-import { findProjectOfCopy, orderProjectUndo } from "./core/undo.ts";
+import { findProjectOfCopy, findUndoneProject, orderProjectUndo } from "./core/undo.ts";
 
 type Order = (situation: Situation, change: Transaction) => ProjectRestore;
 
@@ -126,6 +126,25 @@ function listLaggingLogs(
   return lagging.map((one) => `${formatName(one)}@${one.machineName}`);
 }
 
+/** Returns the plan for the restore of an old copy, which may take other volumes and a release with it. */
+async function planUndo(
+  parts: Parts,
+  { volume: name, backup, isForced }: CallRequest<"planRestore">,
+): Promise<string[]> {
+  const situation = readSituation(parts);
+  const request = { backup, isForced };
+  const summary = `${name} returns to the old copy ${backup}, and its present data becomes one`;
+  const project = findUndoneProject(situation, name, backup);
+  if (project !== undefined) {
+    const { plan } = await check(parts, (now, change) => orderProjectUndo(now, change, project, request), request);
+    return [summary, `${project} returns to the release of that copy, together with its other volumes`, ...plan];
+  }
+  const named = [...matchVolumes(situation, name), ...matchUsers(situation, name)];
+  const all = orderUndo(situation, name, request).flatMap(({ volumes }) => volumes);
+  const others = all.filter(({ id }) => !named.some((one) => one.id === id));
+  return [summary, ...others.map((volume) => `WARNING: the volume ${formatName(volume)} is set back too`)];
+}
+
 /** `POST /backups/plan`. It changes nothing. */
 export async function planRestore(
   parts: Parts,
@@ -133,11 +152,7 @@ export async function planRestore(
 ): Promise<CallResponse<"planRestore">> {
   const { view } = parts;
   const { volume: name, ...request } = given;
-  if (isOldCopy(readSituation(parts), given))
-    return {
-      plan: [`${name} returns to the old copy ${request.backup}, and its present data becomes one`],
-      laggingLogs: [],
-    };
+  if (isOldCopy(readSituation(parts), given)) return { plan: await planUndo(parts, given), laggingLogs: [] };
   try {
     const { choices, plan } = isProjectName(readSituation(parts), name)
       ? await check(parts, (situation, change) => orderProjectRestore(situation, change, name, request), request)

@@ -11,6 +11,7 @@ import {
 } from "../../src/backups/core/orders.ts";
 import { DAY_MS, HOUR_MS } from "../../src/backups/core/policy.ts";
 import { describeVolumes } from "../../src/backups/describe.ts";
+import { SimOperator } from "../../src/testing/sim-operator.ts";
 import type { SimService } from "../../src/testing/sim-services.ts";
 import { DATABASE, SimVolumes } from "../../src/testing/sim-volumes.ts";
 
@@ -137,6 +138,18 @@ it("moves a service with Migrate=true in a drain, and stops it as usual if that 
   expect(where()).toBe("m1");
   await drain("drain");
   expect(where()).toMatch(/^m[234]$/);
+});
+
+it("names the other volumes that the restore of an old copy sets back", async () => {
+  const { sim, move } = await start({ ...DATABASE, mounts: { "/data": "rows", "/files": "files" } });
+  await move("m4");
+  const user = await SimOperator.open(sim);
+  const { oldCopies = [] } = await user.call("listBackups", { volume: "rows" });
+  const { plan } = await user.call("planRestore", { volume: "rows", backup: oldCopies[0]?.id });
+  expect(plan).toEqual([
+    expect.stringContaining("rows returns to the old copy"),
+    "WARNING: the volume files is set back too",
+  ]);
 });
 
 it("returns to the old copy if the target is lost after the commit", async () => {
