@@ -67,7 +67,7 @@ it.each([
   const { sim, move } = await start(db, web, { ...DATABASE, name: "dump", replicas: 0, declared: [], mounts: read });
   await move("m3");
   for (const name of ["uploads", "web"])
-    await expect(sim.submit((now) => orderUndo(now, name, {}))).rejects.toThrow("rows would be set back too");
+    await expect(sim.submit((now) => orderUndo(now, name, {}))).rejects.toThrow(/so rows.* would be set back too/);
 });
 
 it("refuses an undo while the volume is being moved", async () => {
