@@ -82,7 +82,7 @@ export class MigrationCheck implements Check {
 
   #acceptDeploy({ command, before, wasAtRest }: Typed): void {
     const { file } = command;
-    const migration = file.find(({ name }) => name === MIGRATION);
+    const migration = file.find((service) => service.name === MIGRATION && isJob(service));
     const isRepeated = before.services.get(MIGRATION)?.image === `${MIGRATION}:${migration?.version}`;
     const pending = wasAtRest ? undefined : this.#model.latest.get(MIGRATION);
     // The user has said that this code no longer needs the migration.
@@ -109,8 +109,11 @@ export class MigrationCheck implements Check {
     for (const { name, version } of this.#model.latest.values())
       if (isStarting || !file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
     // That includes a service which a failed deploy was to prune.
-    for (const [name, version] of this.#fallbacks)
-      if (before.services.has(name) && !this.#model.latest.has(name)) this.#allow(name, version, migration.version);
+    const spared = [...before.services.keys()].filter((name) => !this.#model.latest.has(name));
+    for (const name of spared) {
+      const version = this.#fallbacks.get(name) ?? this.#model.listFiles(name).at(-1)?.version;
+      if (version !== undefined) this.#allow(name, version, migration.version);
+    }
   }
 
   #migrate(schema: number): void {
