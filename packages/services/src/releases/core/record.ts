@@ -272,8 +272,8 @@ function hasMissedDeploy(view: ServiceView, name: string): boolean {
   // A revert has returned to the code that was put aside.
   const isPutBack = present.isReverted && present.lastRun !== undefined;
   if (isPutBack && code === findCode(present, present.wanted.revision) && hasRun(present, code)) return false;
-  // A restore or an atomic revert has brought the code back, but it has not run next to the migration of that time.
-  const hasReturned = present.isRestored === true || present.isReverted;
+  // A restore, a rollback or an atomic revert has brought the code back, but it has not run next to the migration of that time.
+  const hasReturned = present.isRestored === true || present.isRolledBack === true || present.isReverted;
   if (hasReturned && present.wanted.settings.replicas === 0) return true;
   if (present.phase !== "paused" || present.isStopped === true) return present.lastRun !== undefined;
   const hasCode = ({ options }: UnitRecord) => findCode(present, replicaInfo(options)?.revision) === code;
