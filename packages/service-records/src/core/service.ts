@@ -266,8 +266,8 @@ export const ServiceRecord = z.object({
    */
   lastRun: Spec.optional(),
   /**
-   * Set if a deploy was paused because of its error rate, until a rollout completes. Its code has served from the
-   * volumes, so a revert returns to it instead of `good`.
+   * Set if a deploy has served while it was paused, or from a new volume, until a rollout completes. Its code has
+   * written data, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
   /** Its hosts and ports until the rollout has ended, if those of the good spec do not fit the code that runs. */

@@ -6,6 +6,7 @@ import { noteEnds } from "./ends.ts";
 import { findFailure, findStarting } from "./failure.ts";
 import { type Action, isProven, isSettled, type Observation, readMinReadyMs, type Step, type Timers } from "./model.ts";
 import { isSuspended, noteIndexes, type Position, positionsOf, replaceReplicas } from "./replace.ts";
+import { keepServing, noteServed } from "./served.ts";
 import { advance, type RolloutState, readState, settleStopped } from "./states.ts";
 
 /** Time for which a service waits for a dependency in `afterStart` that runs but is not ready. */
@@ -25,7 +26,7 @@ const ACTIVITIES: Readonly<Record<RolloutState, (seen: Observation, timers: Time
   deployed: converge,
   "waiting-for-data": (seen) =>
     findStarting(seen) === undefined ? act(advance(seen.record, "resume")) : stayPaused(seen),
-  paused: stayPaused,
+  paused: (seen) => stayPaused({ ...seen, record: noteServed(seen) ?? seen.record }),
   failed: converge,
   reverting: converge,
   reverted: converge,
@@ -49,7 +50,7 @@ function stayStopped({ record, replicas, isStillNeeded }: Observation): Step {
 /** Moves the replicas towards the wanted revision. The first stage that has something to do or to wait for decides the step. */
 function converge(seen: Observation, timers: Timers): Step {
   const positions = positionsOf(seen);
-  const noted = noteEnds(seen, positions) ?? noteIndexes(seen);
+  const noted = noteEnds(seen, positions) ?? noteIndexes(seen) ?? noteServed(seen);
   if (noted !== undefined) return act(noted);
   return (
     awaitDependencies(seen, timers) ??
@@ -80,7 +81,7 @@ function judgeErrorRate({ record, errorRate }: Observation, { failingMs = 0 }: T
   if (errorRate === undefined) return undefined;
   if (failingMs < CONFIRM_MS) return act(record);
   if (!errorRate.isOngoing) return undefined;
-  const failing = hasData(record.wanted) ? { ...record, mayRevert: false, served: record.wanted } : record;
+  const failing = hasData(record.wanted) ? keepServing(record) : record;
   return act(advance(failing, "fail", errorRate.failure));
 }
 
