@@ -22,11 +22,12 @@ it.each([
   await backUp();
   const unknown = sim.volume().backups.at(-1);
   assert(unknown !== undefined);
-  await sim.decide((_, change) => change.updateVolumes([id], () => ({ backups })));
   const file = join(directory.path, "quorum-lost");
   if (hasLostQuorum) await writeFile(file, "");
 
+  // A real controller takes this step before it looks at any record. The simulated one is already running.
   await new SimOperator(sim).suspendIfOutdated(file);
+  await sim.decide((_, change) => change.updateVolumes([id], () => ({ backups })));
   await sim.skip(30 * DAY_MS);
 
   expect(sim.disks.repositories.get(`off-site ${id}`)?.has(unknown.snapshot)).toBe(hasLostQuorum);
