@@ -8,6 +8,10 @@ export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
 /** Reports whether the code of a spec can change data in a local volume. */
 export const hasData = ({ hasVolumes, isOnlyPinned }: Spec): boolean => hasVolumes && isOnlyPinned !== true;
 
+/** Reports whether a spec no longer writes to a local volume of an earlier one. */
+export const leavesVolume = (earlier: Spec | undefined, { writes = [], unpinned = [] }: Spec): boolean =>
+  earlier?.writes?.some((path) => !writes.includes(path) && !unpinned.includes(path)) === true;
+
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
 export function findRunningSpec(record: ServiceRecord): Spec | undefined {
   const { phase, failure, wanted, good, lastRun, served, after } = record;

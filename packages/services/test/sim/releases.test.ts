@@ -180,6 +180,16 @@ it("pauses instead of reverting once new code has served from a new volume", asy
   expect(read()).toMatchObject({ phase: "reverted", wanted: { revision: 2 } });
 });
 
+it("lets only one version serve when a service gives up its volume, and does not return to it", async () => {
+  const { sim, user, read, crash, listRunning } = await start([web(1, { mounts: { "/data": "data" } })]);
+  await user.deploy([web(2, { minReadyMs: 60_000 })], { forgetData: ["data"] });
+  await sim.fleet.until("the new code has served", () => read()?.served !== undefined);
+  expect(await listRunning()).toBe("v2");
+  crash("shop-web@1.service");
+  await user.settle();
+  expect(read()).toMatchObject({ phase: "paused", wanted: { revision: 2 } });
+});
+
 it("reverts to paused code that has recovered and served from its volume", async () => {
   const data = { mounts: { "/data": "data" }, minReadyMs: 60_000 };
   const { sim, user, finish, read, crash, listRunning } = await start([web(1, data)]);

@@ -2,6 +2,7 @@
 
 import { HOLD_MS } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
+import { leavesVolume } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { type PlannedChange } from "./plan.ts";
 import { explainIrreversible } from "./undo.ts";
@@ -19,7 +20,7 @@ export function describeEffect(
   const replicas = runtime.isGlobal ? "a replica on each machine" : count;
   if (good === undefined || isStopped) return `starts ${replicas}`;
   if (settings.replicas === 0) return "no replica restarts, since it has none";
-  if (noSurge === undefined) return `restarts ${replicas} without a pause`;
+  if (noSurge === undefined && !leavesVolume(good, wanted)) return `restarts ${replicas} without a pause`;
   if (runtime.isGlobal || settings.replicas > 1) return `restarts ${replicas} in turn, while the others keep running`;
   const traffic = hasVolumes ? `; calls through the proxy wait for up to ${HOLD_MS / 1_000} s` : "";
   return `PAUSES while its only replica restarts${traffic}`;

@@ -5,6 +5,7 @@ import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
+import { leavesVolume } from "../../../core/progress.ts";
 import { isEnding, listEndingDependents } from "../../../core/stop-order.ts";
 import { instancesOf } from "../../../core/units.ts";
 import { listVolumes } from "../../../data/core/volumes.ts";
@@ -66,6 +67,7 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
     // A surge replica would serve from an empty volume, or run a task once more.
     maySurge:
+      !leavesVolume(record.good, record.wanted) &&
       move?.hasRoomForSurge !== false &&
       !replicas.some(
         ({ unit, index, endStatus }) => hasUnnamedVolumes(fleet.unit(unit)) || (endStatus === 0 && index !== SURGE),
