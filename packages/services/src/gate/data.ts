@@ -1,6 +1,6 @@
 // The rule: no data is left behind, or gets a second writer.
 import type { Spec } from "@keelson/service-records/schemas";
-import { wantsReplicas } from "../core/progress.ts";
+import { leavesVolume, wantsReplicas } from "../core/progress.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { checkDatabaseReplicas, checkOtherServers, findOpenDatabase } from "../data/core/databases.ts";
@@ -35,6 +35,7 @@ export function keepDataSafe(next: NextState): void {
   keepSingleWriters(next);
   displaceOrphans(next, guarded.displaced);
   for (const proposal of proposals) checkOpening(next, proposal);
+  if (next.author === "deploy") for (const { name } of proposals) keepWithSharers(next, name);
   writePins(next, [...guarded.pins, ...regained, ...pinReverted(next)]);
 }
 
@@ -71,6 +72,17 @@ function checkOpening(next: NextState, proposal: Proposal): void {
   if (directory === undefined || directory === findOpenDatabase(next.view.listedService(name))) return;
   const others = next.list().filter((other) => other.name !== name);
   checkOtherServers(next.view, proposal, others, next.proposals);
+}
+
+/** Other services begin to write to a shared volume even if this one fails, so it must not return to the one before. */
+function keepWithSharers(next: NextState, name: string): void {
+  const { wanted, lastRun, served, good } = next.get(name);
+  const fallback = lastRun ?? served ?? good;
+  if (wanted.runtime.isJob || !leavesVolume(fallback, wanted)) return;
+  const gained = wanted.writes?.filter((path) => fallback?.writes?.includes(path) !== true) ?? [];
+  const others = next.list().filter((other) => other.name !== name && other.phase !== "destroying");
+  const isShared = others.some((other) => other.wanted.writes?.some((path) => gained.includes(path)));
+  if (isShared) next.update(name, { mayRevert: false });
 }
 
 /** A revert keeps the present number of replicas, which the user may have chosen for code with other volumes. */

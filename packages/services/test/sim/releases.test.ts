@@ -190,6 +190,25 @@ it("lets only one version serve when a service gives up its volume, and does not
   expect(read()).toMatchObject({ phase: "paused", wanted: { revision: 2 } });
 });
 
+it.for([false, true])(
+  "does not return one of two services to the volume that both have left (idle: %s)",
+  async (isIdle) => {
+    const createFile = (version: number, volume: string, behaviour?: "fail") => {
+      const mounts = { "/data": volume };
+      return [web(version, { mounts, behaviour }), worker(1, { mounts, image: "worker:1" })];
+    };
+    const { user, finish, read } = await start(createFile(1, "old"));
+    if (isIdle) await finish(user.call("scale", { replicas: 0 }, "shop-web"));
+    await finish(user.deploy(createFile(2, "new", "fail"), { forgetData: ["old"] }));
+    if (isIdle) await finish(user.call("scale", { replicas: 1 }, "shop-web"));
+    expect(read()).toMatchObject({ phase: "paused", wanted: { writes: [expect.stringMatching(/new$/)] } });
+    await finish(user.deploy(createFile(3, "new", "fail")));
+    expect(read()).toMatchObject({ phase: "paused", wanted: { writes: [expect.stringMatching(/new$/)] } });
+    await finish(user.deploy(createFile(4, "new")));
+    expect(read()?.phase).toBe("deployed");
+  },
+);
+
 it("reverts to paused code that has recovered and served from its volume", async () => {
   const data = { mounts: { "/data": "data" }, minReadyMs: 60_000 };
   const { sim, user, finish, read, crash, listRunning } = await start([web(1, data)]);
