@@ -30,10 +30,24 @@ export function chooseFallback(
   after: ServiceRecord,
 ): Pick<ServiceRecord, "good" | "lastRun"> {
   const good = keepScaling(before, after.wanted);
-  if (!wantsReplicas(after)) return { good, lastRun: findLastRun(before, after) };
+  if (!wantsReplicas(after))
+    return { good, lastRun: findLastRun(withoutClosedHosts(view, before, after.wanted), after) };
   if (before.lastRun === undefined) return { good, lastRun: undefined };
   // The code that was accepted without replicas now gets its trial.
   return { good: reviveLastRun(view, { ...before, good }, before.lastRun), lastRun: undefined };
+}
+
+/** A host that one untried deploy has closed stays closed, even if a later one renames the others. */
+function withoutClosedHosts(view: ServiceView, service: ServiceRecord, next: Spec): ServiceRecord {
+  const { lastRun } = service;
+  const remaining = findPutAside(view, service)?.settings.hosts;
+  if (lastRun === undefined || remaining === undefined) return service;
+  const open = [...remaining, ...next.settings.hosts];
+  const closed = lastRun.settings.hosts.filter((place) => listEnclosing(open, place).length === 0);
+  if (closed.length === 0) return service;
+  let { settings } = lastRun;
+  for (const place of closed) settings = claimHost(place).drop(settings);
+  return { ...service, lastRun: addYielded({ ...lastRun, settings }, listYielded(lastRun.settings, settings)) };
 }
 
 /** If a deploy or a restart interrupts scaling and then fails, the new number of replicas stays. */
