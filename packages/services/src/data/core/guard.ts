@@ -5,6 +5,7 @@ import { requireFeature } from "@keelson/service-records/core";
 import { type Layout, parseReplicaUnit, replicaUnit, ServiceError, type Spec } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { parseRequirements, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import { nameRelease } from "../../core/catalog.ts";
 import { type Proposal, readMachineMetadata, refusal, requirementsOf } from "../../core/proposal.ts";
 import { instancesOf } from "../../core/units.ts";
 import { explainLoss, type Revision, readLayout } from "./losses.ts";
@@ -293,6 +294,14 @@ function isAboutToWrite(view: ServiceView, name: string): boolean {
   return view.fleet.unit(replicaUnit(name, 1)) === undefined;
 }
 
+/** Reports whether one deploy has given a volume to some services, even if they had no replicas. */
+function wereDeployedOn(view: ServiceView, path: string, names: readonly string[]): boolean {
+  const specs = names.map((name) => view.listedService(name)?.wanted);
+  const releases = specs.map((spec) => spec?.release && nameRelease(spec.runtime.project, spec.release));
+  const isOneRelease = releases.every((release) => Boolean(release) && release === releases[0]);
+  return isOneRelease && specs.every((spec) => spec?.writes?.includes(path));
+}
+
 /** Returns the orphans whose volumes a service takes. The agent starts the new replica only after the old one has stopped. */
 function checkWriters(
   view: ServiceView,
@@ -334,7 +343,7 @@ function checkWriters(
     const isJoined =
       forgetData.some((volume) => path.endsWith(`/volumes/${volume}`)) &&
       proposal.adopted?.some(({ paths }) => paths.includes(path)) === true;
-    if (!isTwin || isElsewhere || hasShared || isJoined) return [];
+    if (!isTwin || isElsewhere || hasShared || isJoined || wereDeployedOn(view, path, [name, proposal.name])) return [];
     const successor = together.find((other) => other.name === name);
     if (successor === undefined)
       throw refusal(
