@@ -35,7 +35,7 @@ export function keepDataSafe(next: NextState): void {
   keepSingleWriters(next);
   displaceOrphans(next, guarded.displaced);
   for (const proposal of proposals) checkOpening(next, proposal);
-  if (next.author === "deploy") for (const { name } of proposals) keepWithSharers(next, name);
+  if (next.author === "deploy") for (const { name } of next.list()) keepWithSharers(next, name);
   writePins(next, [...guarded.pins, ...regained, ...pinReverted(next)]);
 }
 
@@ -74,11 +74,11 @@ function checkOpening(next: NextState, proposal: Proposal): void {
   checkOtherServers(next.view, proposal, others, next.proposals);
 }
 
-/** Other services begin to write to a shared volume even if this one fails, so it must not return to the one before. */
+/** Other services and one-off commands write to a new volume even if this service fails, so it must not return to the one before. */
 function keepWithSharers(next: NextState, name: string): void {
-  const { wanted, lastRun, served, good } = next.get(name);
+  const { wanted, lastRun, served, good, mayRevert } = next.get(name);
   const fallback = lastRun ?? served ?? good;
-  if (wanted.runtime.isJob || !leavesVolume(fallback, wanted)) return;
+  if (!mayRevert || wanted.runtime.isJob || !leavesVolume(fallback, wanted)) return;
   const gained = wanted.writes?.filter((path) => fallback?.writes?.includes(path) !== true) ?? [];
   const others = next.list().filter((other) => other.name !== name && other.phase !== "destroying");
   const isShared = others.some((other) => other.wanted.writes?.some((path) => gained.includes(path)));

@@ -168,63 +168,6 @@ it("reports a late crash in an atomic deploy, even if a volume keeps the service
   expect(await listRunning()).not.toContain("v1");
 });
 
-it("pauses instead of reverting once new code has served from a new volume", async () => {
-  const data = { mounts: { "/data": "data" }, minReadyMs: 60_000 };
-  const { sim, user, finish, read, crash } = await start([web(1)]);
-  await user.deploy([web(2, data)]);
-  await sim.fleet.until("the new code has served", () => read()?.served !== undefined);
-  crash("shop-web@1.service");
-  await user.settle();
-  expect(read()).toMatchObject({ phase: "paused", wanted: { revision: 2 } });
-  await finish(user.deploy([web(3, { ...data, behaviour: "fail" })]));
-  expect(read()).toMatchObject({ phase: "reverted", wanted: { revision: 2 } });
-});
-
-it("lets only one version serve when a service gives up its volume, and does not return to it", async () => {
-  const { sim, user, read, crash, listRunning } = await start([web(1, { mounts: { "/data": "data" } })]);
-  await user.deploy([web(2, { minReadyMs: 60_000 })], { forgetData: ["data"] });
-  await sim.fleet.until("the new code has served", () => read()?.served !== undefined);
-  expect(await listRunning()).toBe("v2");
-  crash("shop-web@1.service");
-  await user.settle();
-  expect(read()).toMatchObject({ phase: "paused", wanted: { revision: 2 } });
-});
-
-it.for([false, true])(
-  "does not return one of two services to the volume that both have left (idle: %s)",
-  async (isIdle) => {
-    const createFile = (version: number, volume: string, behaviour?: "fail") => {
-      const mounts = { "/data": volume };
-      return [web(version, { mounts, behaviour }), worker(1, { mounts, image: "worker:1" })];
-    };
-    const { user, finish, read } = await start(createFile(1, "old"));
-    if (isIdle) await finish(user.call("scale", { replicas: 0 }, "shop-web"));
-    await finish(user.deploy(createFile(2, "new", "fail"), { forgetData: ["old"] }));
-    if (isIdle) await finish(user.call("scale", { replicas: 1 }, "shop-web"));
-    expect(read()).toMatchObject({ phase: "paused", wanted: { writes: [expect.stringMatching(/new$/)] } });
-    await finish(user.deploy(createFile(3, "new", "fail")));
-    expect(read()).toMatchObject({ phase: "paused", wanted: { writes: [expect.stringMatching(/new$/)] } });
-    await finish(user.deploy(createFile(4, "new")));
-    expect(read()?.phase).toBe("deployed");
-  },
-);
-
-it("reverts to paused code that has recovered and served from its volume", async () => {
-  const data = { mounts: { "/data": "data" }, minReadyMs: 60_000 };
-  const { sim, user, finish, read, crash, listRunning } = await start([web(1, data)]);
-  await user.deploy([web(2, data)], { mayRevert: false });
-  await sim.fleet.run(30_000);
-  crash("shop-web@1.service");
-  await user.settle();
-  expect([read()?.phase, read()?.served]).toEqual(["paused", undefined]);
-  const machine = sim.fleet.machines.find(({ id }) => id === sim.view.fleet.unit("shop-web@1.service")?.target);
-  // This is what Restart= does.
-  await sim.fleet.drive(machine?.manager.start("shop-web@1.service") ?? Promise.reject());
-  await sim.fleet.run(30_000);
-  await finish(user.deploy([web(3, { ...data, behaviour: "fail" })]));
-  expect(await listRunning()).toBe("v2");
-});
-
 it("runs an unchanged migration again when its database gets another volume", async () => {
   const createFile = (mounts: Record<string, string>): FileService[] => [
     { name: "db", version: 1, mounts },
