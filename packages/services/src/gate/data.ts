@@ -5,7 +5,7 @@ import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { checkDatabaseReplicas, checkOtherServers, findOpenDatabase } from "../data/core/databases.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
-import { checkGivenUpVolumes, checkPinning, checkUnpinning } from "../data/core/given-up.ts";
+import { checkGivenUpVolumes, checkNewlyUnpinned, checkPinning, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
@@ -52,7 +52,10 @@ function checkVolumes(next: NextState, proposal: Proposal): void {
   if (hasNewFile || isStarting(next, proposal.name))
     checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
   if (hasNewFile && next.get(proposal.name).mayRevert) checkMachine(view, proposal);
-  if (next.author === "deploy") checkPinning(view, proposal, consent);
+  if (next.author === "deploy") {
+    checkNewlyUnpinned(view, proposal, consent);
+    checkPinning(view, proposal, consent);
+  }
   checkDatabaseReplicas(proposal);
 }
 

@@ -65,6 +65,17 @@ it.each([{ replicas: 3 }, { text: "[X-Fleet]\nPin=false" }])(
   },
 );
 
+it("unpins a named volume only when the user names it, and does not advise that for an unnamed one beside it", async () => {
+  const file = { ...NAMED, declared: ["/config"] };
+  const { sim, deploy, record } = await start(file);
+  expect(describeData(sim.view, proposalOf(file)).join()).not.toContain("Pin=false");
+  const unpinned = { ...file, text: "[X-Fleet]\nPin=false" };
+  await expect(deploy([unpinned])).rejects.toThrow("add --forget-data rows");
+  await deploy([unpinned], { forgetData: ["rows"] });
+  await deploy([{ ...unpinned, version: 2 }]);
+  expect(record()?.good?.revision).toBe(3);
+});
+
 it("pins a replica where its data is when a deploy removes Pin=false", async () => {
   const unpinned = { ...NAMED, text: "[X-Fleet]\nPin=false" };
   const { sim, deploy } = await start({ name: "other", version: 1, replicas: 1 });

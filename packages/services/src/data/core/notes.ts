@@ -20,15 +20,19 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
   const { name, options, imageConfig } = proposal;
   const reason = explainNotKept(proposal);
   const targets = listUnnamedTargets(proposal);
+  const first = listVolumes(options, replicaUnit(name, 1));
+  // `Pin=false` would also apply to the other volumes.
+  const hasOthers = first.some(({ isWritable }) => isWritable);
+  const subject = targets.length > 1 ? "none of its volumes holds data" : "it holds no data";
+  const remedy = hasOthers ? "" : `; set Pin=false if ${subject} (in a Compose file, Pin: false in its x-fleet)`;
   const notes = targets.map((target) => {
     if (reason !== undefined)
       return `${target} is not kept, since ${reason}: mount a named volume there if it holds data`;
     return (
       explainOutdated(view, "unnamedVolumes", `keeping the unnamed volume at ${target} through a drain`) ??
-      `${target} is an unnamed volume, which pins the service to its machine; set Pin=false if it holds no data (in a Compose file, Pin: false in its x-fleet)`
+      `${target} is an unnamed volume, which pins the service to its machine${remedy}`
     );
   });
-  const first = listVolumes(options, replicaUnit(name, 1));
   for (const { path } of listStoredVolumes(view, name)) {
     const target = unnamedVolumeTarget(path) ?? "";
     if (
