@@ -104,9 +104,13 @@ export class ReplicaCheck implements Check {
   }
 
   #needsClosedPort(name: string, version: number | undefined): boolean {
-    const open = this.#model.latest.get(name)?.keys.publish ?? [];
+    const { publish = [], listen = [] } = this.#model.latest.get(name)?.keys ?? {};
     const files = this.#model.listFiles(name).filter((file) => file.version === version);
-    return files.some(({ keys }) => keys.publish?.some((port) => !open.includes(port)));
+    // Only a deploy can turn a published port into a `Listen=` port.
+    const isNowPublished = publish.length > 0 && listen.length === 0;
+    if (isNowPublished && files.some(({ keys }) => keys.listen !== undefined && keys.publish === undefined))
+      return true;
+    return files.some(({ keys }) => keys.publish?.some((port) => !publish.includes(port)));
   }
 
   #noteScaling(name: string, count: number): void {
