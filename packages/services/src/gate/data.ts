@@ -1,9 +1,10 @@
 // The rule: no data is left behind, or gets a second writer.
-import type { Spec } from "@keelson/service-records/schemas";
-import { leavesVolume, wantsReplicas } from "../core/progress.ts";
+import { ServiceError, type Spec } from "@keelson/service-records/schemas";
+import { findRunningSpec, leavesVolume, wantsReplicas } from "../core/progress.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { pinAdopted } from "../data/core/adoption.ts";
 import { checkDatabaseReplicas, checkOtherServers, findOpenDatabase } from "../data/core/databases.ts";
+import { findNewDatabase } from "../data/core/databases-in-use.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
 import { checkGivenUpVolumes, checkNewlyUnpinned, checkPinning, checkUnpinning } from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
@@ -64,8 +65,22 @@ function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
   const { view, consent } = next;
   const isConfirmed = hasConfirmedReturn(next, proposal);
   if (!isConfirmed) checkGivenUpVolumes(view, proposal, consent);
+  if (!isConfirmed) checkLeftDatabase(next, proposal.name);
   if (consent.isForced !== true) checkUnpinning(view, proposal, consent);
   return pinRolledBack(next, proposal, isConfirmed);
+}
+
+/** Refuses to return a service to a database that it has left. @throws ServiceError */
+function checkLeftDatabase(next: NextState, name: string): void {
+  const present = next.view.listedService(name);
+  const later = present && findRunningSpec(present)?.revision;
+  if (later === undefined) return;
+  const service = next.get(name);
+  const database = findNewDatabase(next.view, service, { earlier: service.wanted.revision, later });
+  if (database !== undefined)
+    throw new ServiceError(
+      `the earlier version of ${name} does not use ${database}, and would miss everything that was written there. To go on with the old data, add --force`,
+    );
 }
 
 /** A service may open a database only if no other one has it open. @throws ServiceError */

@@ -2,27 +2,14 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Failure, ServiceRecord, Spec } from "@keelson/service-records/schemas";
-import { findRelease, readOwn } from "../../core/catalog.ts";
-import { findDependencies } from "../../core/dependencies.ts";
 import { hasData, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasRun } from "../../core/revisions.ts";
+import { findNewDatabase } from "../../data/core/databases-in-use.ts";
 import { listUsedBy } from "../../data/core/unnamed.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { mayAdvance, undoRelease } from "../../replicas/core/rollout/states.ts";
 import { findLastRun } from "./fallback.ts";
-
-/** Returns the service with a volume that has taken the place of another one among a service's dependencies. */
-function findNewDatabase(view: ServiceView, { name, wanted, after }: ServiceRecord, before: Spec): string | undefined {
-  const release = findRelease(view, wanted.runtime.project, before.release ?? 0);
-  const earlier = readOwn(release?.services ?? {}, name)?.dependsOn;
-  // Code that is still waiting for its dependencies has written nothing.
-  if (earlier === undefined || after.length > 0) return undefined;
-  const present = findDependencies(view, name) ?? [];
-  const keepsData = (other: string) => view.listedService(other)?.wanted.writes !== undefined;
-  const hasDropped = earlier.some((other) => !present.includes(other) && keepsData(other));
-  return hasDropped ? present.find((other) => !earlier.includes(other) && keepsData(other)) : undefined;
-}
 
 /** Why a service keeps its new revision when an atomic deploy fails. Undefined if it returns to `before`. */
 export function explainIrreversible(
@@ -36,8 +23,9 @@ export function explainIrreversible(
   const unnamed = [...listStoredVolumes(view, name), ...listUsedBy(view, service, before.revision)];
   const mayHaveWritten = hasData(wanted) || hasData(before) || unnamed.length > 0;
   if (mayHaveWritten) return "the new revision may have changed the data in its volumes";
-  const database = findNewDatabase(view, service, before);
-  if (database !== undefined)
+  const database = findNewDatabase(view, service, { earlier: before.revision, later: wanted.revision });
+  // Code that is still waiting for its dependencies has written nothing.
+  if (database !== undefined && service.after.length === 0)
     return `the new revision may have written to ${database}, which the earlier one does not use`;
   // It was accepted without replicas, and a revert has no fallback if it fails.
   const isUntried = !hasRun(service, findCode(service, before.revision));
