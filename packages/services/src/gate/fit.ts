@@ -30,7 +30,9 @@ export function keepCodeOnItsData(next: NextState): void {
       continue;
     }
     const isWaiting = after.after.length > 0;
-    if (isWaiting && (next.author === "controller" || hasSameWantedCode(before, after))) continue;
+    // A rollback makes a release, which would later count as the user's word that the code fits.
+    const isAdjusted = hasSameWantedCode(before, after) && before?.wanted.release === after.wanted.release;
+    if (isWaiting && (next.author === "controller" || isAdjusted)) continue;
     if (next.author === "controller" && !isRecorded(next.view, after)) continue;
     const reason = explainMisfit(next.view, after, after.wanted.revision, {
       findSpec: isWaiting ? findComingSpec : findRunningSpec,
