@@ -5,6 +5,7 @@ import { findDependencies } from "../core/dependencies.ts";
 import { type ListDirect, listNeeded } from "../core/graph.ts";
 import { findReleasedCode } from "../core/revisions.ts";
 import { getsNewCode, isRunning } from "./cut-off.ts";
+import { explainIdleDependency } from "./idle-dependencies.ts";
 import { isLive, type NextState } from "./next-state.ts";
 
 /** Refuses a rollback that would start such code, and a deploy whose failure would. @throws ServiceError */
@@ -54,6 +55,8 @@ function findLostName(
 }
 
 function checkReturn(next: NextState): void {
+  const ofIdle = explainIdleDependency(next.view, next.consent.together ?? [], next.list());
+  if (ofIdle !== undefined) throw new ServiceError(`${ofIdle}. Add --force, and start that service afterwards`);
   const returning = (next.consent.together ?? []).map(({ name }) => name);
   for (const { name, runtime, code } of next.proposals.values()) {
     const record = next.get(name);

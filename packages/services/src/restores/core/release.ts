@@ -18,6 +18,7 @@ import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes, type StoredVolume } from "../../data/core/volumes.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
+import { explainIdleDependency } from "../../gate/idle-dependencies.ts";
 import { explainEndedPage } from "../../gate/maintenance.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { restoreLostLists } from "../../releases/core/lost-lists.ts";
@@ -174,6 +175,9 @@ export function checkRelease(
   const ofRedirect = explainBrokenRedirect(view, restore.project, [...untouched, ...records]);
   if (ofRedirect !== undefined && !isForced)
     throw new ServiceError(`${ofRedirect}. Add --force, and deploy the earlier files afterwards`);
+  const ofIdle = explainIdleDependency(view, files.saved, [...untouched, ...records]);
+  if (ofIdle !== undefined && !isForced)
+    throw new ServiceError(`${ofIdle}. Add --force, and start that service afterwards`);
   const unrestored = [
     ...describeMigratedSince(view, restore, files.saved),
     ...describeForeignVolumes(view, restore, files.saved),
@@ -187,7 +191,7 @@ export function checkRelease(
     ...records.flatMap(describeAmendments),
     ...lostHosts,
     ...lostPorts,
-    ...[unused, endedPage, ofRedirect].filter((text) => text !== undefined),
+    ...[unused, endedPage, ofRedirect, ofIdle].filter((text) => text !== undefined),
     ...ofReturning,
     ...unrestored,
     ...endedLogs,
