@@ -178,6 +178,10 @@ it("runs an unchanged migration again when its database gets another volume", as
   expect(read("migrate")?.runs).toHaveLength(1);
   await finish(user.deploy(createFile({ "/data": "second", "/extra": "extra" }), { forgetData: ["first"] }));
   expect(read("migrate")?.runs).toHaveLength(2);
+  // A rollback of the database alone cannot run it, so the next deploy does.
+  await finish(user.call("rollback", { forgetData: ["second"] }, "shop-db"));
+  await finish(user.deploy(createFile({ "/data": "first", "/extra": "extra" })));
+  expect(read("migrate")?.runs).toHaveLength(3);
 });
 
 it("fails a plain deploy whose replica stays down after its rollout, and again when it is repeated", async () => {

@@ -24,25 +24,28 @@ export function explainRepetition(view: ServiceView, name: string, together: rea
     .filter((volume) => listDependents(view, volume).some((one) => one.name === name));
 
   const needed = listPrerequisites(view, name, together);
-  const others = together.filter((other) => needed.includes(other.name));
+  const newcomers = together.filter((other) => needed.includes(other.name) && startsEmpty(view, other));
+  const earlier = migration.migratedPaths ?? listDataPaths(view, name, []);
+  const coming = listDataPaths(view, name, together);
+  const isReplaced = earlier.some((path) => !coming.includes(path)) && coming.some((path) => !earlier.includes(path));
   return [
     ...returned.map((volume) => `${formatName(volume)} has returned to before its last run`),
-    ...others.flatMap((other) => explainOtherData(view, other) ?? []),
+    ...newcomers.map((other) => `${other.name} starts empty`),
+    ...(isReplaced ? ["its data is on another volume now"] : []),
   ];
 }
 
-/** Returns why a service will not have the data on which a migration has last run. */
-function explainOtherData(view: ServiceView, service: Requested): string | undefined {
-  const { name } = service;
-  const paths = listWrites(service);
-  const present = view.listedService(name)?.wanted;
-  if (present !== undefined) {
-    const { writes = [] } = present;
-    const isLeaving = writes.some((path) => !paths.includes(path));
-    const isGaining = paths.some((path) => !writes.includes(path));
-    return isLeaving && isGaining ? `${name} gets another volume` : undefined;
-  }
-  const managed = paths.filter(isManaged);
+/** Returns the volumes of the services that a migration needs, once a deploy has changed them. */
+export function listDataPaths(view: ServiceView, migration: string, together: readonly Requested[]): string[] {
+  return listPrerequisites(view, migration, together).flatMap((name) => {
+    const requested = together.find((one) => one.name === name);
+    return requested === undefined ? (view.listedService(name)?.wanted.writes ?? []) : listWrites(requested);
+  });
+}
+
+function startsEmpty(view: ServiceView, service: Requested): boolean {
+  if (view.listedService(service.name) !== undefined) return false;
+  const managed = listWrites(service).filter(isManaged);
   const exists = [...view.all("volume").values()].some(({ path, isRemoved }) => !isRemoved && managed.includes(path));
-  return managed.length > 0 && !exists ? `${name} starts empty` : undefined;
+  return managed.length > 0 && !exists;
 }

@@ -2,7 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { planEndOfHolds } from "../../../backups/core/deploys.ts";
 import { type Change, type Proposal, refusal } from "../../../core/proposal.ts";
-import { findEntry } from "../../../core/revisions.ts";
+import { findEntry, isMigration } from "../../../core/revisions.ts";
 import { adoptAmendments, amendBoth } from "../../../gate/amendments.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { type ClusterKind, giveAdvice } from "../advice.ts";
@@ -15,7 +15,7 @@ import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { hashUnitFile } from "../spec.ts";
 import { addRevision, applyProposal, type Edit, liftStop, withoutOptions } from "../steps.ts";
-import { explainRepetition } from "../undone-migrations.ts";
+import { explainRepetition, listDataPaths } from "../undone-migrations.ts";
 
 export interface DeployOptions extends Circumstances, Omit<Consent, "isForced">, ReleaseOptions {
   /** Default: a deploy without options, in one transaction. */
@@ -60,6 +60,8 @@ function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): 
   const apply = ofData.length > 0 ? addRevision : applyProposal;
   const change = apply(edit, proposal, [...liftStop(edit, name), ...ofData]);
   if (isEffective(change)) next.put({ ...withoutOptions(next.get(name)), mayRevert, after: [] });
+  if (change.kind === "revision" && isMigration(proposal))
+    next.update(name, { migratedPaths: listDataPaths(next.view, name, next.consent.together ?? []) });
   // The file asks for exactly what the gate had kept, so those settings are the service's own now.
   const isAdopted = change.kind === "unchanged" && next.get(name).wanted.amendments !== undefined;
   if (isAdopted) next.put(amendBoth(next.get(name), adoptAmendments));
