@@ -15,6 +15,7 @@ import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { nameHost, namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
+import { keepWaysClosed } from "./closed-ways.ts";
 import { checkNotCutOff } from "./cut-off.ts";
 import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { checkHiddenPaths } from "./hidden-paths.ts";
@@ -38,6 +39,7 @@ export function keepAccessRestricted(next: NextState): void {
   checkRemovedDependencies(next);
   if (differences.length > 0 || next.listOrphans().length > 0) keepWaysRestricted(next, differences);
   checkJoinedNetworks(next);
+  if (next.author !== "controller") keepWaysClosed(next);
 }
 
 /** @throws ServiceError */
