@@ -218,6 +218,12 @@ function findOrphanLosses(view: ServiceView, orphan: string, { current, together
       (heir) => writes(heir, volume.path) && (isBeside(heir.name) || !hasWritten(heir)),
     );
     if (writers.length === 0) return { ...volume, reason: "would be left behind" };
+    // A sidecar may go on mounting the volume, while the orphan's program comes back under another name.
+    const isSameProgram = ({ image }: Heir) =>
+      image !== undefined && stripVersion(image) === stripVersion(layout?.image);
+    const renamed = candidates.find((heir) => isSameProgram(heir) && view.listedService(heir.name) === undefined);
+    if (renamed !== undefined && !writers.some(isSameProgram))
+      return { ...volume, reason: `would be left behind if ${renamed.name} takes its place` };
     const heirs = writers.filter((writer) => !hasWritten(writer));
     // No pin leads an ordinary service to the machines on which a global one has its data.
     const isGlobal = view.get("service", orphan)?.wanted.runtime.isGlobal === true;
