@@ -1,6 +1,13 @@
 import { loadProject } from "@keelson/compose";
 import { expect, it } from "vitest";
-import { checkProfiles, readAllProfiles, readComposeSpecs, readDefinitions, selectServices } from "./index.ts";
+import {
+  checkProfiles,
+  listUnsent,
+  readAllProfiles,
+  readComposeSpecs,
+  readDefinitions,
+  selectServices,
+} from "./index.ts";
 
 const TEXT = `services:
   web: {image: web, depends_on: [db], pre_start: [command: migrate, command: seed]}
@@ -125,4 +132,16 @@ it("ignores an inactive service whose path is not restricted now, or that is an 
   await expect(deployWithProfile(SITE_WITH_ADMIN, "b.test/other")).resolves.toBeUndefined();
   const alternative = SITE_WITH_ADMIN.replace("b.test/admin", "b.test");
   await expect(deployWithProfile(alternative, "b.test")).resolves.toBeUndefined();
+});
+
+it("reports the lists of a service in an inactive profile, which may still be running", async () => {
+  const text = `services:
+  web: { image: web }
+  admin: { image: admin, profiles: [tools], x-fleet: { Port: 80/http, Host: admin.example, AllowIP: 192.0.2.1 } }
+`;
+  const active = await readSpecs(text);
+  const all = await readAllProfiles(load(text), OPTIONS, async () => []);
+  expect(listUnsent({ all, active, selected: active })).toMatchObject([
+    { name: expect.stringMatching(/admin$/), allowedClients: [{ network: expect.stringContaining("192.0.2.1") }] },
+  ]);
 });

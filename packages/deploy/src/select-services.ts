@@ -68,19 +68,21 @@ export function selectServices(
   return selected;
 }
 
+/** The services of a Compose file: those of all profiles if some are inactive, the active ones, and those to deploy. */
+type Selection = Readonly<Record<"all" | "active" | "selected", readonly ServiceSpec[]>>;
+
 /** Refuses to open a path that the file protects with a service of another profile. @throws DeployError */
-export function checkProfiles(
-  specs: Readonly<Record<"all" | "active" | "selected", readonly ServiceSpec[]>>,
-  existing: readonly DeployedLists[],
-): void {
+export function checkProfiles(specs: Selection, existing: readonly DeployedLists[]): void {
   const active = indexByName(specs.active);
   const inactive = indexByName(specs.all.filter((spec) => !active.has(nameInCluster(spec))));
   checkInactiveLists(active, inactive, specs.selected.map(nameInCluster), existing);
 }
 
-/** Returns the access lists of the services that a selection leaves out. */
-export function listUnsent(specs: readonly ServiceSpec[], selected: readonly ServiceSpec[]) {
-  const unsent = specs.filter((spec) => !selected.includes(spec) && spec.errors.length === 0);
+/** Returns the access lists of the services that `--service` or a profile leaves out. */
+export function listUnsent({ all, active, selected }: Selection) {
+  const sent = indexByName(selected);
+  const specs = [...indexByName([...all, ...active]).values()];
+  const unsent = specs.filter((spec) => !sent.has(nameInCluster(spec)) && spec.errors.length === 0);
   return unsent.map((spec) => {
     const { logins, allowedClients } = readSettings(spec);
     return { name: nameInCluster(spec), logins, allowedClients };

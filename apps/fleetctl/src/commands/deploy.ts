@@ -109,10 +109,12 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   const origin = takeover?.origin ?? (project && (await readOrigin(context, project, before, isDryRun)));
   const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features(), origin));
   const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
-  if (project !== undefined) {
-    const all = await readAllProfiles(project, choices, listMachines);
-    checkProfiles({ all, active: allSpecs ?? [], selected: composeSpecs ?? [] }, before);
-  }
+  const specs = {
+    all: project === undefined ? [] : await readAllProfiles(project, choices, listMachines),
+    active: allSpecs ?? [],
+    selected: composeSpecs ?? [],
+  };
+  checkProfiles(specs, before);
   const { definitions, needed, uploads, superseded } = await readDefinitions(host, paths, {
     ...flags,
     existing: before,
@@ -124,6 +126,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
   const isDeployed = (name: string) => before.some((one) => one.name === name);
+  const unsent = listUnsent(specs).filter(({ name }) => isDeployed(name));
   const options = {
     mayRevert,
     isAtomic: flags.isAtomic,
@@ -133,7 +136,7 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
     // A takeover makes its own copies of the data from before the deploy.
     skipsBackup: flags.skipsBackup || takeover !== undefined,
     orphans: orphans.map(({ name }) => name),
-    unsent: flags.only && listUnsent(allSpecs ?? [], composeSpecs ?? []).filter(({ name }) => isDeployed(name)),
+    unsent: unsent.length === 0 ? undefined : unsent,
   };
   const renewal = project && flags.isRenewing ? await planRenewal(context, project, definitions, before) : undefined;
   const prepared = { needed, uploads, before, renewal, pruned: isPruning ? orphans : [] };
