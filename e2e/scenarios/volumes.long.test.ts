@@ -102,7 +102,7 @@ describe.skipIf(reason !== undefined)("the volumes of an application with SQLite
     await site.sh("fleetctl backup restore app-notes");
     expect(await countRows()).toBeLessThan(rows);
     await expectFiles();
-    await site.sh("fleetctl volume undo app_data");
+    await site.sh("fleetctl volume undo app-notes");
     expect(await countRows()).toBe(rows);
     await site.sh("fleetctl backup restore app_data --from app-notes:/unnamed");
     expect(await countRows()).toBe(0);

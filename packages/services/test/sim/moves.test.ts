@@ -67,7 +67,7 @@ it.each([
   const { sim, move } = await start(db, web, { ...DATABASE, name: "dump", replicas: 0, declared: [], mounts: read });
   await move("m3");
   for (const name of ["uploads", "web"])
-    await expect(sim.submit((now) => orderUndo(now, name, {}))).rejects.toThrow(/so rows.* would be set back too/);
+    await expect(sim.submit((now) => orderUndo(now, name, {}))).rejects.toThrow(/^rows.* would be set back too/);
 });
 
 it("refuses an undo while the volume is being moved", async () => {
@@ -138,6 +138,16 @@ it("moves a service with Migrate=true in a drain, and stops it as usual if that 
   expect(where()).toBe("m1");
   await drain("drain");
   expect(where()).toMatch(/^m[234]$/);
+});
+
+it("asks before the undo of one volume sets back another one of the same restore", async () => {
+  const { sim } = await start({ ...DATABASE, mounts: { "/data": "rows", "/files": "files" } });
+  await sim.command((now) => orderBackups(now, "backup", ["db"]));
+  const message = await sim.command((now) => orderRestore(now, "db", {}));
+  const [, name = "", backup] = /fleetctl volume undo (\w+) --id (\w+)/.exec(message ?? "") ?? [];
+  await expect(sim.submit((now) => orderUndo(now, "files", {}))).rejects.toThrow("rows would be set back too");
+  expect(await sim.command((now) => orderUndo(now, name, { backup }))).toContain("returned to");
+  expect(await sim.command((now) => orderUndo(now, "db", {}))).toContain("returned to");
 });
 
 it("names the other volumes that the restore of an old copy sets back", async () => {

@@ -5,6 +5,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, Phase, Plan, Restore } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { findFetcher } from "./assignments.ts";
+import { isLogVolume } from "./log-volumes.ts";
 import { UNREPLAYED_WAY_BACK } from "./replay.ts";
 import { ONLY_READ, type Success } from "./results.ts";
 import { formatInstant, formatTime } from "./sources.ts";
@@ -132,10 +133,13 @@ function describeSwitch({ view, operation: { id, kind, volumes, stoppedMs }, pla
     return saved ? `fleetctl backup restore ${quoteShellWord(formatName(one))} --in-place --id ${saved.id}` : [];
   });
   if (commands.length > 0) return `${outcome}. To return to the previous data, run ${commands.join(" and ")}`;
-  const volume = readVolumes(view, volumes).find(({ oldCopies }) => oldCopies.at(-1)?.operation === id);
+  const replaced = readVolumes(view, volumes).filter(({ oldCopies }) => oldCopies.at(-1)?.operation === id);
+  const [volume = replaced[0], ...others] = replaced.filter((one) => !isLogVolume(one));
   if (volume === undefined) return outcome;
+  // Only with the id does an undo take along volumes that it does not name.
+  const flag = others.length === 0 ? "" : ` --id ${id}`;
   const keeper = view.nameOf(volume.oldCopies.at(-1)?.machineId ?? "");
   return kind === "move"
     ? `${outcome}. ${keeper} keeps the old copy for 7 days`
-    : `${outcome}. ${keeper} keeps the previous data; to return to it, run fleetctl volume undo ${quoteShellWord(formatName(volume))}`;
+    : `${outcome}. ${keeper} keeps the previous data; to return to it, run fleetctl volume undo ${quoteShellWord(formatName(volume))}${flag}`;
 }

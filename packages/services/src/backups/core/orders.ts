@@ -184,7 +184,6 @@ export function orderUndo(situation: Situation, name: string, request: Request):
     if (survivors.size > 0) return [{ kind: "undo", volumes: [...survivors], request }];
     for (const volume of named) requireSettled(situation.view, volume);
     for (const volume of named) requireOneWayBack(situation.view, volume);
-    requireOwnCopy(situation.view, findVolumes(situation, name), named);
   }
   requireAllCopies(situation.view, named, choose);
   for (const volume of named) requireLogOfCopy(situation.view, volume, choose(volume));
@@ -192,7 +191,9 @@ export function orderUndo(situation: Situation, name: string, request: Request):
   const others = listKnownVolumes(situation).filter((volume) =>
     operations.some((one) => one === choose(volume)?.operation),
   );
-  return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
+  const volumes = [...new Set([...named, ...others])];
+  if (id === undefined) requireOwnCopy(findVolumes(situation, name), volumes);
+  return [{ kind: "undo", volumes, request }];
 }
 
 /** A volume that was added after a move has no old copy, and would arrive empty. @throws ServiceError */
@@ -228,27 +229,20 @@ function requireLogOfCopy(view: ServiceView, volume: VolumeRecord, copy: OldCopy
 
 /**
  * An undo takes back the last operation of all `tied` volumes. The user has to confirm that for a volume which has been
- * replaced since, or which belongs to other services.
+ * replaced since, or which the command does not name. A log belongs to its database.
  *
  * @throws ServiceError
  */
-function requireOwnCopy(view: ServiceView, named: readonly VolumeRecord[], tied: readonly VolumeRecord[]): void {
+function requireOwnCopy(named: readonly VolumeRecord[], tied: readonly VolumeRecord[]): void {
   const findLast = (volumes: readonly VolumeRecord[]) =>
     volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
   const own = findLast(named);
   if (own === undefined) return;
-  const listWriters = ({ writers = [] }: VolumeRecord) => writers.map(({ unit }) => unit);
-  const written = named.map(listWriters).filter((writers) => writers.length > 0);
-  // A service that only reads the named volumes, or shares a single one of them, is another service.
-  const isOwner = (unit: string) => written.length > 0 && written.every((writers) => writers.includes(unit));
   const isReplacedSince = (volume: VolumeRecord) => findLast([volume, ...named])?.operation !== own.operation;
-  // A dump or a sidecar may write to all volumes, so one further writer is enough.
-  const isOfOthers = (volume: VolumeRecord) => !named.includes(volume) && !listWriters(volume).every(isOwner);
-  const others = tied.filter((volume) => isReplacedSince(volume) || isOfOthers(volume)).map(formatName);
+  const isUnnamed = (volume: VolumeRecord) => !named.some(({ id }) => id === volume.id) && !isLogVolume(volume);
+  const others = tied.filter((volume) => isReplacedSince(volume) || isUnnamed(volume)).map(formatName);
   if (others.length > 0)
-    throw new ServiceError(
-      `the old copy is on another machine, so ${others.join(", ")} would be set back too. To do that, add --id ${identifyCopy(own)}`,
-    );
+    throw new ServiceError(`${others.join(", ")} would be set back too. To do that, add --id ${identifyCopy(own)}`);
 }
 
 /** After a restore and a move, which an update may have made, an undo could mean either. @throws ServiceError */
