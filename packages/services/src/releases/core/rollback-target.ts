@@ -34,6 +34,8 @@ export interface Target {
   /** The later migrations whose deploy is still under way. */
   readonly pending: readonly ServiceRecord[];
   readonly warnings: readonly string[];
+  /** Set if its release has expired, so that it is not known which other services and lists it has relied on. */
+  readonly hasExpired?: boolean;
 }
 
 /** The earlier states of one project. */
@@ -122,7 +124,15 @@ export class RollbackTargets {
       added: [],
       pending: [],
       warnings,
+      hasExpired: this.#hasExpired(name, state),
     };
+  }
+
+  /** Releases of 0.5.0 were never stored, and a service that has been alone has relied on no other. */
+  #hasExpired(name: string, state: State): boolean {
+    const wasStored = this.#read(name, state)?.settings !== undefined;
+    const hasPeers = this.#releases.some(({ services }) => Object.keys(services).some((other) => other !== name));
+    return state.settings === undefined && wasStored && hasPeers;
   }
 
   #listPeers(number: number): Peers {

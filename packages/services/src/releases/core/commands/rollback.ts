@@ -71,7 +71,12 @@ export function planProjectRollback(view: ServiceView, project: string, options:
 export function planServiceRollback(view: ServiceView, service: ServiceRecord, options: RollbackOptions): RollbackPlan {
   if (service.isOneOff === true) throw refuseOneOff(service);
   const targets = new RollbackTargets(view, service.wanted.runtime.project, options.revisions);
-  return rollBack(view, targets.chooseRevision(service, options.number), { id: options.id }, [], options);
+  const target = targets.chooseRevision(service, options.number);
+  if (target.hasExpired && !options.isForced)
+    throw new ServiceError(
+      `the release of ${target.label} of ${service.name} has expired, so it is not known which services, data and access lists that version relies on. Deploy its files instead, or add --force`,
+    );
+  return rollBack(view, target, { id: options.id }, [], options);
 }
 
 function rollBack(view: ServiceView, target: Target, given: Command, orphans: string[], options: RollbackOptions) {
