@@ -72,15 +72,21 @@ function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
 
 /** Refuses to return a service to a database that it has left. @throws ServiceError */
 function checkLeftDatabase(next: NextState, name: string): void {
-  const present = next.view.listedService(name);
-  const later = present && findRunningSpec(present)?.revision;
-  if (later === undefined) return;
+  const { view } = next;
   const service = next.get(name);
-  const database = findNewDatabase(next.view, service, { earlier: service.wanted.revision, later });
-  if (database !== undefined)
-    throw new ServiceError(
-      `the earlier version of ${name} does not use ${database}, and would miss everything that was written there. To go on with the old data, add --force`,
-    );
+  const present = view.listedService(name);
+  // A pruned service returns in place of those that the rollback destroys.
+  const successors = present === undefined ? next.listOrphans() : [present];
+  for (const successor of successors) {
+    const revision = findRunningSpec(successor)?.revision;
+    if (revision === undefined) continue;
+    const earlier = { service, revision: service.wanted.revision };
+    const database = findNewDatabase(view, earlier, { service: successor, revision });
+    if (database !== undefined)
+      throw new ServiceError(
+        `the earlier version of ${name} does not use ${database}, and would miss everything that was written there. To go on with the old data, add --force`,
+      );
+  }
 }
 
 /** A service may open a database only if no other one has it open. @throws ServiceError */

@@ -6,6 +6,11 @@ import { listEarlier } from "../../core/graph.ts";
 import { findCode, findReleasedCode } from "../../core/revisions.ts";
 import { listStoredVolumes } from "./volumes.ts";
 
+interface Version {
+  readonly service: ServiceRecord;
+  readonly revision: number;
+}
+
 function listDataPaths(view: ServiceView, name: string): string[] {
   const { wanted } = view.listedService(name) ?? view.get("pruned", name) ?? {};
   if (wanted === undefined || wanted.runtime.isJob) return [];
@@ -13,7 +18,7 @@ function listDataPaths(view: ServiceView, name: string): string[] {
 }
 
 /** Returns the services that a revision needed when it was last released, directly or through others, by their volumes. */
-function listDatabases(view: ServiceView, service: ServiceRecord, revision: number): Map<string, string> {
+function listDatabases(view: ServiceView, { service, revision }: Version): Map<string, string> {
   const code = findCode(service, revision);
   const releases = listStoredReleases(view, service.wanted.runtime.project);
   const release = releases.findLast(
@@ -23,14 +28,10 @@ function listDatabases(view: ServiceView, service: ServiceRecord, revision: numb
   return new Map(needed.flatMap((name) => listDataPaths(view, name).map((path) => [path, name])));
 }
 
-/** Returns the database that a later revision of a service uses in place of one that an earlier revision has used. */
-export function findNewDatabase(
-  view: ServiceView,
-  service: ServiceRecord,
-  revisions: { readonly earlier: number; readonly later: number },
-): string | undefined {
-  const earlier = listDatabases(view, service, revisions.earlier);
-  const later = listDatabases(view, service, revisions.later);
+/** Returns the database that a later version of an application uses in place of one that an earlier version has used. */
+export function findNewDatabase(view: ServiceView, from: Version, to: Version): string | undefined {
+  const earlier = listDatabases(view, from);
+  const later = listDatabases(view, to);
   // A database that was only renamed has the same volume.
   const hasLeftOne = earlier.keys().some((path) => !later.has(path));
   const added = later.keys().find((path) => !earlier.has(path));

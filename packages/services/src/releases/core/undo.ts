@@ -23,7 +23,11 @@ export function explainIrreversible(
   const unnamed = [...listStoredVolumes(view, name), ...listUsedBy(view, service, before.revision)];
   const mayHaveWritten = hasData(wanted) || hasData(before) || unnamed.length > 0;
   if (mayHaveWritten) return "the new revision may have changed the data in its volumes";
-  const database = findNewDatabase(view, service, { earlier: before.revision, later: wanted.revision });
+  const database = findNewDatabase(
+    view,
+    { service, revision: before.revision },
+    { service, revision: wanted.revision },
+  );
   // Code that is still waiting for its dependencies has written nothing.
   if (database !== undefined && service.after.length === 0)
     return `the new revision may have written to ${database}, which the earlier one does not use`;
