@@ -9,7 +9,7 @@ import { listMembers } from "../../core/history.ts";
 import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import { NAMED } from "../../data/core/volumes.ts";
-import { findRivals, type Rival } from "../../data/core/writers.ts";
+import { findRivals, listLocalWrites, type Rival } from "../../data/core/writers.ts";
 import { listContested } from "../../gate/claims.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { specOf } from "./spec.ts";
@@ -75,7 +75,13 @@ export function listReplaced(
   const isLocal = (rival: Rival) => rival.isLocal || (returning.runtime.isGlobal && rival.path.startsWith(NAMED));
   const rivals = findRivals(view, returning).filter((one) => one.isTwin || (isLocal(one) && !hasShared(one.name)));
   const isRival = (other: ServiceRecord) => rivals.some(({ name }) => name === other.name);
-  return added.filter((other) => isRival(other) || listContested(view, other, returning).length > 0);
+  // A restore has already removed the units, so only the records tell who has its volumes.
+  const written = returning.runtime.isJob ? [] : listLocalWrites(returning);
+  const hasVolume = ({ name, wanted }: ServiceRecord) =>
+    !wanted.runtime.isJob && !hasShared(name) && written.some((path) => wanted.writes?.includes(path));
+  return added.filter(
+    (other) => isRival(other) || hasVolume(other) || listContested(view, other, returning).length > 0,
+  );
 }
 
 export function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {
