@@ -190,3 +190,16 @@ it("still guards a volume that its service has made read-only, but not one that 
   await shop.deploy([DATABASE], { isPruning: true });
   expect(shop.operator.listServices().map(({ name }) => name)).toEqual(["shop-db"]);
 });
+
+it("keeps a service pinned when a restore returns to its release with Pin=false", async () => {
+  const media = { name: "media", version: 1, mounts: { "/files": "shop_files" } };
+  const { shop } = await start([DATABASE, { ...media, text: "[X-Fleet]\nPin=false" }]);
+  const { sim, operator } = shop;
+  await operator.call("runBackup", { volumes: ["shop"] });
+  await shop.settle();
+  const { points = [] } = await operator.call("listBackups", { volume: "shop" });
+  await shop.deploy([DATABASE, { ...media, version: 2 }]);
+  await shop.restore({ backup: points.at(-1)?.id });
+  expect(await operator.listRunning("media")).toEqual(["v1"]);
+  expect(sim.view.fleet.pin("shop-media@1.service")?.volumes).toEqual([expect.stringMatching(/shop_files$/)]);
+});
