@@ -6,7 +6,14 @@ import { pinAdopted } from "../data/core/adoption.ts";
 import { checkDatabaseReplicas, checkOtherServers, findOpenDatabase } from "../data/core/databases.ts";
 import { findNewDatabase } from "../data/core/databases-in-use.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
-import { checkGivenUpVolumes, checkNewlyUnpinned, checkPinning, checkUnpinning } from "../data/core/given-up.ts";
+import {
+  checkGivenUpVolumes,
+  checkNewlyUnpinned,
+  checkPinning,
+  checkUnpinning,
+  givesUpReplacement,
+  isForgotten,
+} from "../data/core/given-up.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
 import { checkLostVolumes } from "../data/core/lost-volumes.ts";
@@ -14,7 +21,7 @@ import { checkMachine } from "../data/core/machine.ts";
 import { applyPins, type PinChange } from "../data/core/pins.ts";
 import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
-import { listStoredVolumes, nameVolume } from "../data/core/volumes.ts";
+import { listStoredVolumes, type StoredVolume } from "../data/core/volumes.ts";
 import { findRivals } from "../data/core/writers.ts";
 import { amendBoth } from "./amendments.ts";
 import { checkHandover } from "./handover.ts";
@@ -63,9 +70,9 @@ function checkVolumes(next: NextState, proposal: Proposal): void {
 /** Returns the pins that a rollback needs for the volumes of its code. @throws ServiceError */
 function returnToVolumes(next: NextState, proposal: Proposal): PinChange[] {
   const { view, consent } = next;
-  const isConfirmed = hasConfirmedReturn(next, proposal);
+  const isConfirmed = consent.isForced === true || givesUpReplacement(view, proposal, consent);
   if (!isConfirmed) checkGivenUpVolumes(view, proposal, consent);
-  if (!isConfirmed) checkLeftDatabase(next, proposal.name);
+  if (consent.isForced !== true) checkLeftDatabase(next, proposal.name);
   if (consent.isForced !== true) checkUnpinning(view, proposal, consent);
   return pinRolledBack(next, proposal, isConfirmed);
 }
@@ -82,7 +89,8 @@ function checkLeftDatabase(next: NextState, name: string): void {
     if (revision === undefined) continue;
     const earlier = { service, revision: service.wanted.revision };
     const database = findNewDatabase(view, earlier, { service: successor, revision });
-    if (database !== undefined)
+    const isGivenUp = (volume: StoredVolume) => isForgotten(volume, next.consent);
+    if (database !== undefined && !listStoredVolumes(view, database).some(isGivenUp))
       throw new ServiceError(
         `the earlier version of ${name} does not use ${database}, and would miss everything that was written there. To go on with the old data, add --force`,
       );
@@ -142,13 +150,6 @@ function writePins(next: NextState, given: readonly PinChange[]): void {
       : pinSharers({ view, pins: applyPins(view, pins), proposals: placed, deployed, forgetData });
   for (const { condition, write } of [...pins, ...ofSharers, ...noteFormerUsers(view, changes)])
     next.add({ conditions: [condition], writes: [write] });
-}
-
-/** A user who gives up a service's newer volume, or that of its successor, has confirmed its return to the older one. */
-function hasConfirmedReturn({ view, consent }: NextState, { name }: Proposal): boolean {
-  const { isForced = false, forgetData = [], orphans = [] } = consent;
-  const newer = [name, ...orphans].flatMap((service) => listStoredVolumes(view, service));
-  return isForced || newer.some((one) => forgetData.includes(nameVolume(one)) || forgetData.includes(one.path));
 }
 
 /** A service may have got its volumes while it had no replicas. A restore brings its own data. */

@@ -67,3 +67,17 @@ it("does not return to the earlier volume after a one-off command has used the n
   await finish(user.call("scale", { replicas: 1 }, "shop-web"));
   expect(read()).toMatchObject({ phase: "paused", wanted: { writes: [expect.stringMatching(/new$/)] } });
 });
+
+it.for([
+  ["database", { after: ["mysql"] }, "does not use shop-pg"],
+  ["volume", { mounts: { "/data": "sqlite" } }, "would return to the volume sqlite"],
+] as const)(
+  "does not take a cache that a rollback gives up as consent to the earlier %s",
+  async ([, first, refusal]) => {
+    const databases = ["mysql", "pg"].map((name) => ({ name, version: 1, mounts: { "/data": name } }));
+    const { user, finish } = await start([...databases, web(1, first)]);
+    const second = web(2, { after: ["pg"], mounts: { "/cache": "cache" } });
+    await finish(user.deploy([...databases, second], { forgetData: ["sqlite"] }));
+    await expect(user.call("rollbackProject", { forgetData: ["cache"] }, "shop")).rejects.toThrow(refusal);
+  },
+);

@@ -13,6 +13,7 @@ import {
   NAMED,
   nameVolume,
   overlap,
+  type StoredVolume,
   type Volume,
 } from "./volumes.ts";
 import { listWrites } from "./writers.ts";
@@ -35,6 +36,28 @@ export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, optio
   if (target === undefined) return;
   const refuse = stored.some((path) => unnamedVolumeTarget(path) === target) ? refuseOutdated : refuseDeleted;
   throw refuse(name, `${name}:${target}`);
+}
+
+export const isForgotten = (volume: StoredVolume, { forgetData = [] }: DataOptions): boolean =>
+  forgetData.includes(nameVolume(volume)) || forgetData.includes(volume.path);
+
+/**
+ * Reports whether the user gives up the volume that a service, or its successor, has in the place of an earlier one. That
+ * confirms the return to the earlier volume. Giving up a cache at another path does not.
+ */
+export function givesUpReplacement(view: ServiceView, earlier: Proposal, options: DataOptions): boolean {
+  const { orphans = [], current } = options;
+  const mounts = listVolumes(earlier.options, replicaUnit(earlier.name, 1));
+  const targets = [...mounts.map(({ target }) => target), ...listUnnamedTargets(earlier)];
+  const isInPlace = (service: string, { unit, path }: StoredVolume) => {
+    const mount = listVolumes(current?.get(service)?.options ?? [], unit).find((one) => one.path === path);
+    const target = unnamedVolumeTarget(path) ?? mount?.target;
+    // A program without a container has no mount points.
+    return targets.some((one) => (one === undefined || target === undefined ? one === target : overlap(one, target)));
+  };
+  return [earlier.name, ...orphans].some((service) =>
+    listStoredVolumes(view, service).some((volume) => isForgotten(volume, options) && isInPlace(service, volume)),
+  );
 }
 
 const refuseOutdated = (service: string, volume: string) =>
