@@ -8,7 +8,6 @@ import { findNewDatabase } from "../data/core/databases-in-use.ts";
 import { noteFormerUsers } from "../data/core/former-users.ts";
 import {
   checkGivenUpVolumes,
-  checkNewlyUnpinned,
   checkPinning,
   checkUnpinning,
   givesUpReplacement,
@@ -21,6 +20,7 @@ import { checkMachine } from "../data/core/machine.ts";
 import { applyPins, type PinChange } from "../data/core/pins.ts";
 import { pinSharers } from "../data/core/placement.ts";
 import { noteGivenUp } from "../data/core/unnamed.ts";
+import { checkNewlyUnpinned } from "../data/core/unpinning.ts";
 import { listStoredVolumes, type StoredVolume } from "../data/core/volumes.ts";
 import { findRivals } from "../data/core/writers.ts";
 import { amendBoth } from "./amendments.ts";

@@ -203,3 +203,14 @@ it("keeps a service pinned when a restore returns to its release with Pin=false"
   expect(await operator.listRunning("media")).toEqual(["v1"]);
   expect(sim.view.fleet.pin("shop-media@1.service")?.volumes).toEqual([expect.stringMatching(/shop_files$/)]);
 });
+
+it.each<[string, Partial<FileService>]>([
+  ["Pin=false", { text: "[X-Fleet]\nPin=false" }],
+  ["Global=true", { isGlobal: true }],
+])("asks before a successor with %s leaves the machine of its data", async (cause, change) => {
+  const { shop, destroy } = await start([DATABASE]);
+  const successor = { ...DATABASE, ...change, name: "pg" };
+  await expect(shop.operator.deploy([successor], { isPruning: true })).rejects.toThrow(`with ${cause}, the volume`);
+  await destroy();
+  await expect(shop.operator.deploy([successor])).rejects.toThrow("add --forget-data shop_db");
+});

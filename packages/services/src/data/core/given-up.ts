@@ -16,7 +16,6 @@ import {
   type StoredVolume,
   type Volume,
 } from "./volumes.ts";
-import { listWrites } from "./writers.ts";
 
 /** Refuses to start a service on its earlier data if that is outdated or deleted. @throws ServiceError */
 export function checkGivenUpVolumes(view: ServiceView, proposal: Proposal, options: DataOptions): void {
@@ -126,22 +125,6 @@ export function checkUnpinning(view: ServiceView, proposal: Proposal, { current 
     throw new ServiceError(
       `the earlier version of ${name} has Pin=false, so its data would have no backups, and would stay behind when it moves. Deploy that version without this setting, or add --force`,
     );
-}
-
-/** `Pin=false` gives up all volumes of a service, although the user may have meant only an unnamed one. @throws ServiceError */
-export function checkNewlyUnpinned(view: ServiceView, proposal: Proposal, { forgetData = [] }: DataOptions): void {
-  if (requirementsOf(proposal).isPinned !== false) return;
-  const confirmed = [...forgetData, ...(view.listedService(proposal.name)?.wanted.unpinned ?? [])];
-  const written = listWrites(proposal);
-  const named = listStoredVolumes(view, proposal.name).filter(({ path }) => written.includes(path));
-  const lost = named.find((one) => !confirmed.includes(one.path) && !confirmed.includes(nameVolume(one)));
-  if (lost === undefined) return;
-  const volume = nameVolume(lost);
-  throw refusal(
-    proposal,
-    "",
-    `with Pin=false, the volume ${volume} would have no backups, and the service would start empty on another machine. If you can recreate that data, add --forget-data ${quoteShellWord(volume)}`,
-  );
 }
 
 /**
