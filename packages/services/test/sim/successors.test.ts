@@ -214,3 +214,12 @@ it.each<[string, Partial<FileService>]>([
   await destroy();
   await expect(shop.operator.deploy([successor])).rejects.toThrow("add --forget-data shop_db");
 });
+
+it("asks before a service with an unnamed volume returns as a global one", async () => {
+  const unnamed = { ...DATABASE, mounts: {} };
+  const { shop, destroy } = await start([unnamed]);
+  await destroy();
+  await expect(shop.operator.deploy([{ ...unnamed, isGlobal: true }])).rejects.toThrow(
+    "--forget-data shop-db:/pg/data",
+  );
+});

@@ -2,6 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
+import { unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import { isForgotten } from "./given-up.ts";
 import type { DataOptions } from "./guard.ts";
@@ -36,7 +37,13 @@ export function checkNewlyUnpinned(view: ServiceView, proposal: Proposal, option
   const pinning = proposal.runtime.isGlobal ? [] : listLocalWrites(proposal);
   const confirmed = view.listedService(proposal.name)?.wanted.unpinned ?? [];
   const unpinned = listWrites(proposal).filter((path) => !pinning.includes(path) && !confirmed.includes(path));
-  const atStake = listAtStake(view, proposal.name, options).filter(({ path }) => unpinned.includes(path));
+  // The number of a global replica is part of the path of an unnamed volume, and says nothing about its machine.
+  const isRenumbered = ({ unit, path }: StoredVolume) =>
+    proposal.runtime.isGlobal &&
+    parseReplicaUnit(unit)?.service === proposal.name &&
+    unnamedVolumeTarget(path) !== undefined;
+  const isUnpinned = (volume: StoredVolume) => unpinned.includes(volume.path) || isRenumbered(volume);
+  const atStake = listAtStake(view, proposal.name, options).filter(isUnpinned);
   const lost = atStake.find((volume) => !isForgotten(volume, options));
   if (lost === undefined) return;
   const volume = nameVolume(lost);
