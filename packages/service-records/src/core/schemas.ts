@@ -38,6 +38,8 @@ export const COLLECTIONS = {
   /** By service: its last record before `--prune` destroyed it. Its revisions stay for as long as a release lists it. */
   pruned: ServiceRecord,
   exposure: ExposureRecord,
+  /** By destroyed global service: its `indexes`. Its volumes stay, so its replicas need the same numbers if it returns. */
+  numbering: z.object({ indexes: z.record(z.string(), z.int()) }),
   /** By project. */
   origin: DockerOrigin,
   /** By service, also after it is destroyed: the project that its name belongs to. See confinement/owners.ts. */

@@ -124,10 +124,11 @@ export class Rollouts {
     });
   }
 
-  /** Returns the writes that delete what a destroyed service no longer needs. */
-  #listLeftovers({ name, isOneOff }: ServiceRecord): Write[] {
+  /** Returns the writes that delete what a destroyed service no longer needs, and keep what its volumes need. */
+  #listLeftovers({ name, isOneOff, indexes }: ServiceRecord): Write[] {
     const view = this.#view;
     const writes: Write[] = [];
+    if (indexes !== undefined) writes.push(view.put("numbering", name, { indexes }));
     if (view.get("pruned", name) === undefined)
       writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
     // The volumes of a one-off job belong to the service that it was made from. If that has never run, it needs the job's pin to find them.

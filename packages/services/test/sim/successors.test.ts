@@ -223,3 +223,16 @@ it("asks before a service with an unnamed volume returns as a global one", async
     "--forget-data shop-db:/pg/data",
   );
 });
+
+it("gives the replicas of a destroyed global service their numbers again, even if a machine is away", async () => {
+  const file = [{ ...DATABASE, isGlobal: true }];
+  const { shop, destroy } = await start(file);
+  const { fleet, view } = shop.sim;
+  const locate = (index: number) => view.fleet.unit(`shop-db@${index}.service`)?.target;
+  const [first, ...others] = [1, 2, 3].map(locate);
+  await destroy();
+  fleet.machines.find(({ id }) => id === first)?.kill();
+  await fleet.run(60_000);
+  await shop.deploy(file);
+  expect([2, 3].map(locate)).toEqual(others);
+});

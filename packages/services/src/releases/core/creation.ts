@@ -21,6 +21,7 @@ export function createIfMissing(next: NextState, proposal: Proposal, range = nex
   if (existing !== undefined && existing.phase !== "destroying") return;
   // A service that is being destroyed, or was pruned, passes on its history and the backups that it protects.
   const earlier = existing ?? findPruned(next.view, proposal);
+  const { indexes } = existing ?? next.view.get("numbering", name) ?? {};
   const taken = new Set(next.list().map(({ address }) => address));
   next.put({
     name,
@@ -36,6 +37,7 @@ export function createIfMissing(next: NextState, proposal: Proposal, range = nex
     history: earlier?.history ?? [],
     runs: existing?.runs,
     tick: existing?.tick,
+    indexes: proposal.runtime.isGlobal ? indexes : undefined,
     protectedBackups: earlier?.protectedBackups,
     mayHaveMigrated: earlier?.mayHaveMigrated,
     approvedNames: earlier?.approvedNames,
