@@ -120,6 +120,8 @@ interface FitOptions {
   readonly findSpec?: FindSpec;
   /** Whether a restore that has undone a migration is a reason. The user has accepted that for the code of its time. */
   readonly countsRestores?: boolean;
+  /** Whether the code must have been released with the last migration, and not merely have come before it. */
+  readonly isExact?: boolean;
 }
 
 /** Returns why a revision of a service may not fit the present data, or undefined if it does. */
@@ -127,7 +129,7 @@ export function explainMisfit(
   view: ServiceView,
   service: ServiceRecord,
   revision: number,
-  { findSpec = findRunningSpec, countsRestores = false }: FitOptions = {},
+  { findSpec = findRunningSpec, countsRestores = false, isExact = false }: FitOptions = {},
 ): string | undefined {
   const code = findCode(service, revision);
   const releases = listStoredReleases(view, service.wanted.runtime.project);
@@ -146,7 +148,7 @@ export function explainMisfit(
     hasRun(service, code) || hasDeployed(release, service) || hasDeployedAlone(view, release, migration);
   const fits = (migration: ServiceRecord, candidates: readonly ReleaseRecord[]) =>
     candidates.some((one) => isProof(one, migration) && hasPresentForm(releases, one, migration, findSpec));
-  const misfit = needed.find((migration) => !fits(migration, [...own, ...following]));
+  const misfit = needed.find((migration) => !fits(migration, isExact ? own : [...own, ...following]));
   if (misfit !== undefined) return `it has never run with the migration that ${misfit.name} has last completed`;
   if (!countsRestores) return undefined;
   // Only the code from before a migration fits the data from before it.

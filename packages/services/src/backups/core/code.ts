@@ -87,7 +87,8 @@ function isOvertaken(view: ServiceView, record: ServiceRecord): boolean {
   const { lastRun, wanted, phase } = record;
   if (lastRun === undefined || lastRun.revision === wanted.revision || phase !== "deployed" || isMigration(wanted))
     return false;
-  const fits = ({ revision }: Spec) => explainMisfit(view, record, revision) === undefined;
+  // Users often take the earlier code down because it cannot run next to the migration.
+  const fits = ({ revision }: Spec) => explainMisfit(view, record, revision, { isExact: true }) === undefined;
   if (!fits(lastRun)) return fits(wanted);
   const earlier = new Set(lastRun.writes);
   const later = new Set(wanted.writes);
