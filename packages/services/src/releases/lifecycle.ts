@@ -1,14 +1,17 @@
 // The calls that scale, stop, start, restart and destroy services. They make no release.
+
 import { ApiError } from "@keelson/fleet";
 import type { Parts } from "@keelson/service-records";
+import type { ServiceView } from "@keelson/service-records/core";
 import { requireFeature } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord, TRANSACTION_SERVICES_MAX } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import { isPartOf } from "../core/catalog.ts";
 import { addDependencies, sortForStart } from "../core/dependencies.ts";
+import { wantsReplicas } from "../core/progress.ts";
 import type { Proposal } from "../core/proposal.ts";
-import { hasStoppedReplica } from "../core/units.ts";
+import { hasStoppedReplica, instancesOf } from "../core/units.ts";
 import { hasFailedForGood } from "../replicas/core/rollout/ends.ts";
 import { commit, describeResult, joinResults, readCircumstances } from "./commit.ts";
 import { planRestart, planScale, planStart } from "./core/commands/adjustments.ts";
@@ -104,6 +107,13 @@ async function adjust(
   return joinResults(done);
 }
 
+/** A deploy that has failed while it waited for another service leaves a new or stopped service without any replica. */
+function hasNeverStarted(view: ServiceView, record: ServiceRecord): boolean {
+  const { name, phase, wanted } = record;
+  const hasFailed = phase === "paused" || phase === "failed";
+  return hasFailed && !wanted.runtime.isJob && wantsReplicas(record) && [...instancesOf(view, name)].length === 0;
+}
+
 /** `POST /projects/<name>/start`. As in Compose, it also starts what the services need, and containers that have failed for good. */
 export function startProject(
   parts: Parts,
@@ -117,6 +127,7 @@ export function startProject(
     record.isStopped ||
     record.phase === "deploying" ||
     hasFailedForGood(record) ||
+    hasNeverStarted(parts.view, record) ||
     hasStoppedReplica(parts.view, record);
   const due = choose(parts, project, undefined).filter((record) => needed.has(record.name) && isDown(record));
   return adjust(parts, due, planStart, { cause: "start" });
