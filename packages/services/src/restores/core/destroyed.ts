@@ -1,12 +1,15 @@
 // A restore also brings back the services that the user has destroyed since, perhaps in order to close them.
 
+import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../../core/history.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { isAlreadyOpen } from "../../core/published-ports.ts";
 import { listProxyPorts, recallExposure } from "../../gate/exposure.ts";
 import { hasHiddenWays, listOpenPorts } from "../../gate/open-ports.ts";
-import { formatPlace, isSamePlace } from "../../traffic/core/host-settings.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
+import { formatPlace, isSamePlace, listWantedRules, type Place } from "../../traffic/core/host-settings.ts";
 
 /**
  * Reports whether `fleetctl destroy` has removed a service from a project that still exists. A user who restores a
@@ -41,6 +44,29 @@ export function describeReopened(view: ServiceView, project: string, restored: r
     const hidden = hasHiddenWays(wanted) ? ["the ports of the network that it shares"] : [];
     const ways = [...wanted.settings.hosts.map(formatPlace), ...ports, ...hidden];
     return ways.length === 0 ? [] : `${name} was destroyed, and would answer again at ${ways.join(", ")}`;
+  });
+}
+
+/**
+ * Names the paths that would return without the host above them. The site has been renamed or closed since, so its
+ * present lists do not reach them. `earlier` are the services of the restore point.
+ */
+export function describeStrayPaths(
+  view: ServiceView,
+  earlier: readonly Pick<Proposal, "name" | "settings">[],
+  restored: readonly ServiceRecord[],
+): string[] {
+  const served = [...listHostRules(view.listedServices()), ...listWantedRules(restored)];
+  const returning = restored.filter(({ name }) => view.listedService(name) === undefined);
+  return returning.flatMap(({ name, wanted }) => {
+    const above = earlier.filter((one) => one.name !== name).flatMap(({ settings }) => settings.hosts);
+    const others = served.filter(({ service }) => service !== name);
+    const isStray = (place: Place) =>
+      listEnclosing(above, place).length > 0 && listEnclosing(others, place).length === 0;
+    const places = wanted.settings.hosts.filter(isStray).map(formatPlace);
+    return places.length === 0
+      ? []
+      : `${name} would answer again at ${places.join(", ")}, although that host has been closed`;
   });
 }
 

@@ -27,7 +27,7 @@ import { listRevealing, listUncovered, withoutPlaces } from "../../releases/core
 import { describeEndOfLog, keepPlace } from "../../releases/core/today.ts";
 import { explainLostWayIn } from "../../releases/core/way-in.ts";
 import { formatPlace, listWantedRules } from "../../traffic/core/host-settings.ts";
-import { describeIdle, describeReopened } from "./destroyed.ts";
+import { describeIdle, describeReopened, describeStrayPaths } from "./destroyed.ts";
 import { keepFileSecrets } from "./file-secrets.ts";
 import { findLostHosts } from "./lost-hosts.ts";
 import { keepPlacement } from "./placement.ts";
@@ -159,7 +159,10 @@ export function checkRelease(
   const lostPorts = files.saved.flatMap((one) => explainLostWayIn(view, one, [...untouched, ...records]) ?? []);
   if (lostPorts.length > 0 && !isForced)
     throw new ServiceError(`${lostPorts[0]}. Add --force, and deploy the earlier files afterwards`);
-  const reopened = describeReopened(view, restore.project, records);
+  const reopened = [
+    ...describeReopened(view, restore.project, records),
+    ...describeStrayPaths(view, files.saved, records),
+  ];
   if (reopened.length > 0 && !isForced)
     throw new ServiceError(`${reopened.join(". ")}. Add --force to accept that, or restore single volumes`);
   const rules = listWantedRules([...untouched, ...records]);
