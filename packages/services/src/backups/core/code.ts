@@ -89,7 +89,7 @@ function isOvertaken(view: ServiceView, record: ServiceRecord): boolean {
     return false;
   // Users often take the earlier code down because it cannot run next to the migration.
   const fits = ({ revision }: Spec) => explainMisfit(view, record, revision, { isExact: true }) === undefined;
-  if (!fits(lastRun)) return fits(wanted);
+  if (record.hasRunCommand === true || !fits(lastRun)) return fits(wanted);
   const earlier = new Set(lastRun.writes);
   const later = new Set(wanted.writes);
   const gained = later.difference(earlier);

@@ -174,6 +174,7 @@ export const withoutOptions = (service: ServiceRecord): ServiceRecord => ({
   afterStart: undefined,
   isRestored: undefined,
   isRolledBack: undefined,
+  hasRunCommand: undefined,
   portsBeforeRollback: undefined,
 });
 

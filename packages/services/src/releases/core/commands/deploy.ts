@@ -1,6 +1,7 @@
 // `fleetctl deploy`, and the one-off commands of `fleetctl run`.
 import type { ServiceView } from "@keelson/service-records/core";
 import { planEndOfHolds } from "../../../backups/core/deploys.ts";
+import { listMembers } from "../../../core/history.ts";
 import { type Change, type Proposal, refusal } from "../../../core/proposal.ts";
 import { findEntry, isMigration } from "../../../core/revisions.ts";
 import { adoptAmendments, amendBoth } from "../../../gate/amendments.ts";
@@ -56,6 +57,7 @@ function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): 
   const old = next.find(name) ?? findPruned(next.view, proposal);
   if (old?.isOneOff === true) return repeatOneOff(next, proposal);
   createIfMissing(next, proposal, range);
+  if (proposal.isOneOff) noteCommand(next, proposal);
   const ofData = explainRepetition(next.view, name, next.consent.together ?? []);
   const apply = ofData.length > 0 ? addRevision : applyProposal;
   const change = apply(edit, proposal, [...liftStop(edit, name), ...ofData]);
@@ -68,6 +70,14 @@ function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): 
   const approved = recordApproval(next.get(name), { ...proposal, old, sender });
   if (approved !== next.get(name)) next.put(approved);
   return cluster === undefined ? change : { ...change, newAdvice: giveAdvice(next, change, cluster) };
+}
+
+/** Users scale a service to 0, deploy it, and migrate its data with a command. That data then belongs to the new code. */
+function noteCommand(next: NextState, { runtime, image }: Proposal): void {
+  const untried = listMembers(next.view, runtime.project).filter(({ lastRun }) => lastRun !== undefined);
+  for (const service of untried)
+    if (findEntry(service, service.wanted.revision)?.image === image)
+      next.update(service.name, { hasRunCommand: true });
 }
 
 /** The client may repeat its request. Any other change could run the command a second time. */
