@@ -14,7 +14,7 @@ import {
 import { demand } from "../promises.ts";
 import { hasFlag, readFlag, type Service } from "../script.ts";
 import { visit } from "../visitors.ts";
-import type { MigrationCheck } from "./migrations.ts";
+import { type MigrationCheck, needsMigration } from "./migrations.ts";
 import { listOpenPorts } from "./ports.ts";
 
 /** A state is `doubtful` if the manual leaves open whether a rollback stops there. */
@@ -173,12 +173,23 @@ export class RollbackCheck implements Check {
       // In a release that has failed as a whole, a single service may still have run.
       if (outcome === "failed" && service === undefined) continue;
       targets.push(seen);
-      if (outcome === "successful" && !isAt(before, seen, service) && this.#fits(seen, service)) return targets;
+      const isCertain = outcome === "successful" && !this.#predatesMigration(seen, service);
+      if (isCertain && !isAt(before, seen, service) && this.#fits(seen, service)) return targets;
     }
     return undefined;
   }
 
   /** A rollback passes over a state whose code has never seen the present schema. */
+  /** A service that depends on a migration today may skip its versions from before it did. */
+  #predatesMigration(seen: Observation, only: string | undefined): boolean {
+    return listCompared(seen, only).some((name) => {
+      const files = this.#model.listFiles(name);
+      const version = listReplicas(seen, name)[0]?.version;
+      const wasIndependent = files.some((file) => file.version === version && !needsMigration(file));
+      return wasIndependent && files.some(needsMigration);
+    });
+  }
+
   #fits(seen: Observation, only: string | undefined): boolean {
     const replicas = listCompared(seen, only).flatMap((name) => listReplicas(seen, name));
     return replicas.every(({ service, version }) => this.#migrations.fits(service, version));
