@@ -60,6 +60,9 @@ export class ReplicaCheck implements Check {
       expected.isLeftAlone = hasFlag(command, "no-revert");
       expected.wasLeftAlone ||= expected.isLeftAlone;
     }
+    // A rollback without replicas closes the ports that its version lacks, as a deploy does.
+    const idle = verb === "rollback" ? named.filter((name) => listReplicas(before, name).length === 0) : [];
+    for (const name of idle) if (this.#mayLosePort(name)) this.#expect(name).fallback = undefined;
     if (verb === "scale") this.#noteScaling(readWord(command, 0), Number(readWord(command, 1)));
     // A start also starts the services that the named ones need.
     if (verb === "start") for (const name of all) this.#expect(name).isStopped &&= undefined;
@@ -111,6 +114,14 @@ export class ReplicaCheck implements Check {
     if (isNowPublished && files.some(({ keys }) => keys.listen !== undefined && keys.publish === undefined))
       return true;
     return files.some(({ keys }) => keys.publish?.some((port) => !publish.includes(port)));
+  }
+
+  /** Reports whether the fallback of a service publishes a port that another of its versions lacks. */
+  #mayLosePort(name: string): boolean {
+    const files = this.#model.listFiles(name);
+    const own = files.filter(({ version }) => version === this.#expect(name).fallback);
+    const ports = own.flatMap(({ keys }) => keys.publish ?? []);
+    return files.some(({ keys }) => ports.some((port) => keys.publish?.includes(port) !== true));
   }
 
   #noteScaling(name: string, count: number): void {
