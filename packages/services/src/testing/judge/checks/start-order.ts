@@ -1,5 +1,5 @@
 // The order in which one command replaces services that need each other.
-import { type Check, findOnly, hasSucceeded, type Model, type Rest } from "../model.ts";
+import { type Check, findOnly, hasSucceeded, type Model, type Rest, type Typed } from "../model.ts";
 import type { Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
 
@@ -12,9 +12,16 @@ export class StartOrderCheck implements Check {
   readonly #model: Model;
   /** The replicas that have started since the last rest. */
   #started: Unit[] = [];
+  /** Version 0.5.0 stored no dependencies, so the cluster learns those of a service only with its next deploy. */
+  #unrecorded = new Set<string>();
 
   constructor(model: Model) {
     this.#model = model;
+  }
+
+  onAccepted({ command, before }: Typed): void {
+    if (command.verb === "upgrade") this.#unrecorded = new Set(before.services.keys());
+    for (const { name } of command.file) this.#unrecorded.delete(name);
   }
 
   onStart(unit: Unit): void {
@@ -39,6 +46,7 @@ export class StartOrderCheck implements Check {
 
   /** Returns the services that every version of a service names in its file. */
   #listNeeded(service: string): readonly string[] {
+    if (this.#unrecorded.has(service)) return [];
     const [first = [], ...others] = this.#model.listFiles(service).map(({ keys }) => keys.after ?? []);
     return first.filter((name) => others.every((names) => names.includes(name)));
   }
