@@ -115,7 +115,8 @@ function findMove(next: NextState, receiver: string, { subject }: Claim): Move |
     const { place, listener, alias } = (name === receiver ? undefined : findClaim(name, good, subject)) ?? {};
     if ((place ?? listener ?? alias) === undefined) continue;
     const redirect = place && good.settings.redirects?.find(({ scope }) => isSamePlace(scope, place));
-    const host = place && copyRule(applyOwnDeploy(next, record), name, { ...place, redirect });
+    const copied = place && copyRule(applyOwnDeploy(next, record), name, { ...place, redirect });
+    const host = copied && renewLogins(copied, good.settings, next.find(name)?.wanted.settings);
     const lists = listener && readExposure(view, record, listHostRules(records)).hosts;
     if (place === undefined || host !== undefined) return { subject, from: name, host, listener, lists, alias };
   }
@@ -132,6 +133,15 @@ function applyOwnDeploy(next: NextState, giver: ServiceRecord): readonly Service
 }
 
 type MovedHost = NonNullable<Move["host"]>;
+
+/** The logins for all hosts of a service also apply to one that it is giving up, even if they replace all earlier ones. */
+function renewLogins(host: MovedHost, earlier: Settings, later: Settings | undefined): MovedHost {
+  const hasOnlyGeneral = earlier.logins?.every(({ scope }) => scope === undefined) === true;
+  const general = later?.logins?.filter(({ scope }) => scope === undefined) ?? [];
+  const isStale = host.logins?.some((login) => !general.some(({ user }) => user === login.user)) === true;
+  const isOwn = host.logins?.every((login) => earlier.logins?.some(({ user }) => user === login.user)) === true;
+  return hasOnlyGeneral && general.length > 0 && isStale && isOwn ? { ...host, logins: general } : host;
+}
 
 /** Returns the rule with which a service answers at a place, including the lists that it inherits. */
 function copyRule(
