@@ -66,6 +66,8 @@ export class HostCheck implements Check {
   /** The hosts and paths that stay in the file, while a deploy is the only command. */
   #staying: string[] = [];
   #lastTable: Table | undefined;
+  /** Whether a deploy was typed since the last rest. Its restrictions may not have reached the table yet. */
+  #isDeploying = false;
 
   constructor(model: Model) {
     this.#model = model;
@@ -77,9 +79,10 @@ export class HostCheck implements Check {
     const before = { ...typed.before, table: typed.before.table ?? this.#lastTable };
     this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
     // Until a service has returned to its path, the one above may refuse visitors whom both had admitted.
-    if (isReturn(command) && typed.wasAtRest) this.#invite(before.table?.ingress?.hosts ?? []);
+    if (isReturn(command) && !this.#isDeploying) this.#invite(before.table?.ingress?.hosts ?? []);
     if (command.verb === "rollback") this.#inviteToUnserved(before);
     if (command.verb !== "deploy") return;
+    this.#isDeploying = true;
     const doomed = listDoomed(typed);
     const names = command.file.map(({ name }) => name);
     const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
@@ -162,6 +165,7 @@ export class HostCheck implements Check {
 
   learn({ now }: Rest): void {
     this.#staying = [];
+    this.#isDeploying = false;
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
       this.#lastVerdicts.set(visitor, isAdmitted);
       if (!isAdmitted) this.#listRefused(service).add(visitor);
