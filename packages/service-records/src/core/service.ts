@@ -270,8 +270,8 @@ export const ServiceRecord = z.object({
    * written data, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
-  /** Set if a one-off command has run the image of the wanted revision while that was untried. It may have migrated the data. */
-  hasRunCommand: z.literal(true).optional(),
+  /** Untried code with which a one-off command has run, until replicas run again. It may have migrated the data. */
+  lastCommand: Spec.optional(),
   /** For a migration, the volumes of the services that it needed in its last deploy. Missing in version 0.6.0. */
   migratedPaths: z.array(z.string()).optional(),
   /** Its hosts and ports until the rollout has ended, if those of the good spec do not fit the code that runs. */

@@ -76,7 +76,10 @@ export function listWithClients(view: ServiceView, owners: readonly ServiceRecor
  */
 export function findSpecOfData(view: ServiceView, record: ServiceRecord): Spec | undefined {
   if (isOvertaken(view, record)) return record.wanted;
-  return findRunningSpec(record) ?? (record.isRestored ? record.wanted : undefined);
+  const running = findRunningSpec(record);
+  if (running === undefined) return record.isRestored ? record.wanted : undefined;
+  const { lastCommand = running } = record;
+  return lastCommand.revision > running.revision ? lastCommand : running;
 }
 
 /**
@@ -89,7 +92,7 @@ function isOvertaken(view: ServiceView, record: ServiceRecord): boolean {
     return false;
   // Users often take the earlier code down because it cannot run next to the migration.
   const fits = ({ revision }: Spec) => explainMisfit(view, record, revision, { isExact: true }) === undefined;
-  if (record.hasRunCommand === true || !fits(lastRun)) return fits(wanted);
+  if (!fits(lastRun)) return fits(wanted);
   const earlier = new Set(lastRun.writes);
   const later = new Set(wanted.writes);
   const gained = later.difference(earlier);

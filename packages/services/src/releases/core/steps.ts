@@ -140,8 +140,10 @@ function storeRevision({ view }: NextState, proposal: Proposal, { revision, laye
 /** Drops at most one revision, which bounds the writes of a transaction. A command adds at most one, too. */
 function dropOldestRevision(next: NextState, name: string): void {
   const service = next.get(name);
-  const { history, wanted, good, lastRun, served, runs } = service;
-  const needed = [good, lastRun, served, runs?.at(-1), findOlderFallback(service)].map((one) => one?.revision);
+  const { history, wanted, good, lastRun, lastCommand, served, runs } = service;
+  const needed = [good, lastRun, lastCommand, served, runs?.at(-1), findOlderFallback(service)].map(
+    (one) => one?.revision,
+  );
   const pinned = [...needed, ...listPinnedRevisions(next.view, wanted.runtime.project, name)];
   const oldest = history.slice(0, -REVISIONS_KEPT).find(({ revision }) => !pinned.includes(revision));
   if (oldest === undefined) return;
@@ -174,7 +176,6 @@ export const withoutOptions = (service: ServiceRecord): ServiceRecord => ({
   afterStart: undefined,
   isRestored: undefined,
   isRolledBack: undefined,
-  hasRunCommand: undefined,
   portsBeforeRollback: undefined,
 });
 

@@ -77,7 +77,7 @@ function noteCommand(next: NextState, { runtime, image }: Proposal): void {
   const untried = listMembers(next.view, runtime.project).filter(({ lastRun }) => lastRun !== undefined);
   for (const service of untried)
     if (findEntry(service, service.wanted.revision)?.image === image)
-      next.update(service.name, { hasRunCommand: true });
+      next.update(service.name, { lastCommand: service.wanted });
 }
 
 /** The client may repeat its request. Any other change could run the command a second time. */

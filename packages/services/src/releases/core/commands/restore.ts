@@ -43,7 +43,7 @@ function restoreService(edit: Edit, proposal: Proposal): Change {
   const change = addRevision(edit, { ...proposal, isRecreating: true });
   next.put({ ...withoutOptions(next.get(name)), after: [], backup: undefined, isRestored: true });
   // No earlier revision is known to fit the data, so there is nothing to revert to.
-  next.update(name, { good: undefined, lastRun: undefined, served: undefined });
+  next.update(name, { good: undefined, lastRun: undefined, lastCommand: undefined, served: undefined });
   // Whatever had completed has already run on this data.
   next.update(name, { ended: carryCompletions(before, next.get(name).wanted.revision) });
   if (isMigration(proposal)) next.put(advance(next.get(name), "complete"));

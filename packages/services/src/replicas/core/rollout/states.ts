@@ -102,7 +102,7 @@ function acceptRevision(record: ServiceRecord): Partial<ServiceRecord> {
   const accepted = { good: record.wanted, served: undefined, failure: undefined, after: [], takeover: [] };
   if (record.lastRun !== undefined) return accepted;
   const protection = endsProtection(record) ? { protectedBackups: undefined, mayHaveMigrated: undefined } : {};
-  return { ...accepted, ...protection, history: noteOutcome(record, "deployed") };
+  return { ...accepted, ...protection, lastCommand: undefined, history: noteOutcome(record, "deployed") };
 }
 
 /** Only new code that has run shows that the data is fine. Old code also runs on what a failed deploy has damaged. */
@@ -131,7 +131,8 @@ function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Pa
 /** The gate then keeps the restrictions that the failed deploy has added. */
 function startRevert(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
   const good = record.good && findRevertTarget(record.good, record.served);
-  const reverted = { good, served: undefined, wanted: good ?? record.wanted };
+  const lastCommand = wantsReplicas(record) ? undefined : record.lastCommand;
+  const reverted = { good, served: undefined, lastCommand, wanted: good ?? record.wanted };
   return { ...rejectRevision(record, failure), ...reverted, isReverted: true, after: [] };
 }
 
