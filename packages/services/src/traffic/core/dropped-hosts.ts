@@ -2,7 +2,7 @@
 // the service that is to get the host runs. That code may rely on its new lists, so they apply there too.
 import { type Access, type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Ways } from "@keelson/service-records/schemas";
-import { admitBoth, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { admitBoth, closeIfMixed, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { buildRules, isDeeper, isSamePlace, type Place } from "./host-settings.ts";
 
@@ -110,7 +110,14 @@ export function applyDropped(access: Access, owner: HostRule, place: Place, list
   const requested = { logins: findNew("logins")?.logins, allowedClients: findNew("allowedClients")?.allowedClients };
   const hasOwnRule = [owner, ...lists.droppedPaths].some(({ prefix }) => prefix === place.prefix);
   const isOwnList = hasOwnRule && isSameAccess(access, resolveWithSimilar(ways, place));
-  return isOwnList ? intersectAccess(access, requested) : admitBoth(requested, access);
+  if (!isOwnList) return admitBoth(requested, access);
+  // A path keeps the lists that the new file lacks, so it can have its old users together with the new addresses.
+  const general = listEnclosing(dropped, place).at(-1);
+  const coming = {
+    logins: (findDroppedPath(lists, owner, place, "logins") ?? general)?.logins,
+    allowedClients: (findDroppedPath(lists, owner, place, "allowedClients") ?? general)?.allowedClients,
+  };
+  return closeIfMixed(intersectAccess(access, requested), access, coming);
 }
 
 /** The new list of a path does not replace that of an old path below it. */

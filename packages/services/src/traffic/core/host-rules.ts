@@ -15,14 +15,7 @@ import {
 } from "@keelson/proxy/core";
 import { type ServiceRecord, type Spec, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { findCode, hasRun } from "../../core/revisions.ts";
-import {
-  admitBoth,
-  closeToAll,
-  exceeds,
-  haveCommonClient,
-  intersectAccess,
-  isSameAccess,
-} from "./access/access-lists.ts";
+import { admitBoth, closeIfMixed, haveCommonClient, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { resolveWithSimilar } from "./access/similar-paths.ts";
 import { applyDropped, type Dropping, listDroppedPaths, listDroppedRules } from "./dropped-hosts.ts";
 import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
@@ -305,10 +298,9 @@ function applyWanted(access: Access, owner: HostRule, place: Place, lists: Lists
   return combineKinds(choose, access, coming);
 }
 
-/** The new users together with the old addresses, or the other way round, would admit visitors whom nobody has meant. */
 function combineKinds(choose: (kind: AccessKind) => Access, present: Access, coming: Access): Access {
   const combined = { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
-  return exceeds(combined, present) && exceeds(combined, coming) ? closeToAll(combined) : combined;
+  return closeIfMixed(combined, present, coming);
 }
 
 const isSameGuard = (a: HostRule | undefined, b: HostRule | undefined, heir: HostRule): boolean =>

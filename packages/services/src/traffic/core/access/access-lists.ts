@@ -89,6 +89,10 @@ export function admitBoth(wanted: Access, inForce: Access): Access {
 
 export const closeToAll = (access: Access): Access => ({ ...access, allowedClients: [NOBODY] });
 
+/** The new users together with the old addresses, or the other way round, would admit visitors whom nobody has meant. */
+export const closeIfMixed = (combined: Access, present: Access, coming: Access): Access =>
+  exceeds(combined, present) && exceeds(combined, coming) ? closeToAll(combined) : combined;
+
 /** Returns the lists that refuse somebody. A list of all addresses only hides the one above it. */
 export function dropOpenList(access: Access): Access {
   const isOpen = access.allowedClients !== undefined && isCovered("0.0.0.0/0", access.allowedClients);
