@@ -236,3 +236,11 @@ it("gives the replicas of a destroyed global service their numbers again, even i
   await shop.deploy(file);
   expect([2, 3].map(locate)).toEqual(others);
 });
+
+it("backs up a volume that only the one-off commands of a service have used", async () => {
+  const { shop } = await start([{ name: "tool", version: 1, replicas: 0, mounts: { "/keys": "shop_keys" } }]);
+  await shop.operator.call("runCommand", { command: ["generate"] }, "shop-tool");
+  await shop.settle();
+  const { volumes } = await shop.operator.call("listVolumes", {});
+  expect(volumes).toMatchObject([{ path: expect.stringMatching(/shop_keys$/), schedule: "daily" }]);
+});

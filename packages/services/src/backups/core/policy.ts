@@ -2,7 +2,8 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { hasCurrentDefaults } from "@keelson/service-records/core";
-import type { Runtime, Settings, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Runtime, ServiceRecord, Settings, VolumeRecord } from "@keelson/service-records/schemas";
+import { replicaUnit } from "@keelson/service-records/schemas";
 import { crc32, type UnitName } from "@keelson/types";
 import type { VolumeUser } from "@keelson/volumes/core";
 import { startsAlone } from "../../core/dependencies.ts";
@@ -68,12 +69,22 @@ function hasDefaultBackups(
   return isBackedUpByDefault(volume) && services.some((service) => isEnabled || hasCurrentDefaults(service));
 }
 
+/** A service that has never had a replica has no pin, but its one-off commands may have filled its volume. */
+function hasUnstartedOwner(view: ServiceView, { path }: VolumeRecord): boolean {
+  const isOwner = ({ name, wanted }: ServiceRecord) =>
+    wanted.settings.replicas === 0 &&
+    wanted.settings.backup !== false &&
+    wanted.writes?.includes(path) === true &&
+    view.fleet.pin(replicaUnit(name, 1)) === undefined;
+  return view.listedServices().some(isOwner);
+}
+
 /** Returns when a volume is backed up. Any user can ask for more backups, but none can take away those of a writer. */
 function listSchedules(view: ServiceView, volume: VolumeRecord, isDeploying = false): Schedule[] {
   if (volume.isLost || !hasData(view, volume)) return [];
   // The record of a one-off command has `Backup=false`, which must not overrule the service that it borrows from.
   const users = listUsers(view, volume).filter((unit) => findService(view, unit)?.isOneOff !== true);
-  if (users.length === 0 && volume.awaitsService === true && !volume.isRemoved)
+  if (users.length === 0 && !volume.isRemoved && (volume.awaitsService === true || hasUnstartedOwner(view, volume)))
     return isBackedUpByDefault(volume) ? ["daily"] : [];
   const values = users.map((unit) => readSettings(view, unit).backup);
   const written = values.filter((value) => typeof value === "object");
