@@ -14,6 +14,7 @@ import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { exceeds } from "../traffic/core/access/access-lists.ts";
+import { isGeneral } from "../traffic/core/dropped-hosts.ts";
 import { hasOldReplicas, listHostRules, readWays } from "../traffic/core/host-rules.ts";
 import { buildRules, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
@@ -136,11 +137,13 @@ type MovedHost = NonNullable<Move["host"]>;
 
 /** The logins for all hosts of a service also apply to one that it is giving up, even if they replace all earlier ones. */
 function renewLogins(host: MovedHost, earlier: Settings, later: Settings | undefined): MovedHost {
-  const hasOnlyGeneral = earlier.logins?.every(({ scope }) => scope === undefined) === true;
-  const general = later?.logins?.filter(({ scope }) => scope === undefined) ?? [];
-  const isStale = host.logins?.some((login) => !general.some(({ user }) => user === login.user)) === true;
-  const isOwn = host.logins?.every((login) => earlier.logins?.some(({ user }) => user === login.user)) === true;
-  return hasOnlyGeneral && general.length > 0 && isStale && isOwn ? { ...host, logins: general } : host;
+  const former = earlier.logins ?? [];
+  const general = later?.logins?.filter(isGeneral) ?? [];
+  if (!former.every(isGeneral) || general.length === 0) return host;
+  const users = new Set(host.logins?.map(({ user }) => user));
+  const isOwn = users.isSubsetOf(new Set(former.map(({ user }) => user)));
+  const isCurrent = users.isSubsetOf(new Set(general.map(({ user }) => user)));
+  return isOwn && !isCurrent ? { ...host, logins: general } : host;
 }
 
 /** Returns the rule with which a service answers at a place, including the lists that it inherits. */

@@ -84,7 +84,8 @@ function listSchedules(view: ServiceView, volume: VolumeRecord, isDeploying = fa
   if (volume.isLost || !hasData(view, volume)) return [];
   // The record of a one-off command has `Backup=false`, which must not overrule the service that it borrows from.
   const users = listUsers(view, volume).filter((unit) => findService(view, unit)?.isOneOff !== true);
-  if (users.length === 0 && !volume.isRemoved && (volume.awaitsService === true || hasUnstartedOwner(view, volume)))
+  const isUnused = users.length === 0 && !volume.isRemoved;
+  if (isUnused && (volume.awaitsService === true || hasUnstartedOwner(view, volume)))
     return isBackedUpByDefault(volume) ? ["daily"] : [];
   const values = users.map((unit) => readSettings(view, unit).backup);
   const written = values.filter((value) => typeof value === "object");

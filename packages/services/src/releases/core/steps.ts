@@ -141,9 +141,8 @@ function storeRevision({ view }: NextState, proposal: Proposal, { revision, laye
 function dropOldestRevision(next: NextState, name: string): void {
   const service = next.get(name);
   const { history, wanted, good, lastRun, lastCommand, served, runs } = service;
-  const needed = [good, lastRun, lastCommand, served, runs?.at(-1), findOlderFallback(service)].map(
-    (one) => one?.revision,
-  );
+  const inUse = [good, lastRun, lastCommand, served, runs?.at(-1), findOlderFallback(service)];
+  const needed = inUse.map((one) => one?.revision);
   const pinned = [...needed, ...listPinnedRevisions(next.view, wanted.runtime.project, name)];
   const oldest = history.slice(0, -REVISIONS_KEPT).find(({ revision }) => !pinned.includes(revision));
   if (oldest === undefined) return;

@@ -8,7 +8,8 @@ import { buildRules, isDeeper, isSamePlace, type Place } from "./host-settings.t
 
 type Scoped = { readonly scope?: Place | undefined };
 
-const isGeneral = ({ scope }: Scoped): boolean => scope === undefined;
+/** Reports whether an entry of a list applies to all hosts of its service. */
+export const isGeneral = ({ scope }: Scoped): boolean => scope === undefined;
 
 /** Returns the rules of the hosts that a deploy drops, with the lists that it has for all hosts of their service. */
 export function listDroppedRules(service: string, old: Ways, wanted: Ways): HostRule[] {

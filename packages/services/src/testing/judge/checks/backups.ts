@@ -86,8 +86,9 @@ export class BackupCheck implements Check {
       if (volume === undefined || !this.#damaged.has(service.name) || this.#damagedBefore.has(service.name)) continue;
       // Each service of the deploy may have got its own backup.
       const ofDeploy = made.filter((one) => one.volume === nameVolume(volume) && one.cause.includes("deploy"));
-      const advice = now.services.get(service.name)?.backup?.restoreCommands?.join() ?? "";
-      const named = ofDeploy.find(({ id }) => advice.includes(id));
+      const status = now.services.get(service.name);
+      const commands = status?.backup?.restoreCommands ?? [];
+      const named = ofDeploy.find(({ id }) => commands.some((command) => command.includes(id)));
       const backup = named ?? ofDeploy.find(({ isProtected }) => isProtected) ?? ofDeploy[0];
       if (backup !== undefined) this.#guarded.set(service.name, { backup, isInPoint: isInPoint(now, backup) });
     }

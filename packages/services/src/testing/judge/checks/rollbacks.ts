@@ -179,7 +179,6 @@ export class RollbackCheck implements Check {
     return undefined;
   }
 
-  /** A rollback passes over a state whose code has never seen the present schema. */
   /** A service that depends on a migration today may skip its versions from before it did. */
   #predatesMigration(seen: Observation, only: string | undefined): boolean {
     return listCompared(seen, only).some((name) => {
@@ -190,6 +189,7 @@ export class RollbackCheck implements Check {
     });
   }
 
+  /** A rollback passes over a state whose code has never seen the present schema. */
   #fits(seen: Observation, only: string | undefined): boolean {
     const replicas = listCompared(seen, only).flatMap((name) => listReplicas(seen, name));
     return replicas.every(({ service, version }) => this.#migrations.fits(service, version));
