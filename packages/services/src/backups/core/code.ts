@@ -75,7 +75,9 @@ export function listWithClients(view: ServiceView, owners: readonly ServiceRecor
  * code together with the data, so that counts at once, even if it never becomes ready.
  */
 export function findSpecOfData(view: ServiceView, record: ServiceRecord): Spec | undefined {
-  if (isOvertaken(view, record)) return record.wanted;
+  // The next deploy may already be waiting for its backup or its migration.
+  const accepted = record.phase === "deployed" ? record.wanted : record.good;
+  if (accepted !== undefined && isOvertaken(view, record, accepted)) return accepted;
   const running = findRunningSpec(record);
   if (running === undefined) return record.isRestored ? record.wanted : undefined;
   const { lastCommand = running } = record;
@@ -84,17 +86,16 @@ export function findSpecOfData(view: ServiceView, record: ServiceRecord): Spec |
 
 /**
  * While a service has no replicas, its data can leave its last code behind. Migrations go on, and the user may fill the
- * volume that replaces its earlier one.
+ * volume that replaces its earlier one. `accepted` is the spec of its last deploy that has ended.
  */
-function isOvertaken(view: ServiceView, record: ServiceRecord): boolean {
-  const { lastRun, wanted, phase } = record;
-  if (lastRun === undefined || lastRun.revision === wanted.revision || phase !== "deployed" || isMigration(wanted))
-    return false;
+function isOvertaken(view: ServiceView, record: ServiceRecord, accepted: Spec): boolean {
+  const { lastRun } = record;
+  if (lastRun === undefined || lastRun.revision === accepted.revision || isMigration(accepted)) return false;
   // Users often take the earlier code down because it cannot run next to the migration.
   const fits = ({ revision }: Spec) => explainMisfit(view, record, revision, { isExact: true }) === undefined;
-  if (!fits(lastRun)) return fits(wanted);
+  if (!fits(lastRun)) return fits(accepted);
   const earlier = new Set(lastRun.writes);
-  const later = new Set(wanted.writes);
+  const later = new Set(accepted.writes);
   const gained = later.difference(earlier);
   const isFilled = ({ path, scheduledMs }: VolumeRecord) => gained.has(path) && scheduledMs !== undefined;
   return !earlier.isSubsetOf(later) && view.all("volume").values().some(isFilled);
