@@ -92,6 +92,9 @@ export class HostCheck implements Check {
     const own = command.file.flatMap(listRules);
     const isTaken = (rule: HostRule) => own.some(({ host, prefix }) => host === rule.host && prefix === rule.prefix);
     this.#invite([...own, ...combineRules([], before, names).filter((rule) => !isTaken(rule))]);
+    // A service that is being pruned answers its own visitors until the end, also at a path that falls to it meanwhile.
+    const present = before.table?.ingress?.hosts ?? [];
+    this.#invite(present.filter(({ service }) => doomed.includes(unqualify(service))));
     // A path that still has its own users already inherits the new addresses, and the other way round.
     for (const service of command.file) this.#invite(combineRules([service], before).filter(hasList));
     // A service's lists are for all of its hosts, also for those that it has until the deploy has succeeded.
