@@ -75,11 +75,12 @@ function describeIncompletePoint(view: ServiceView, point: RestorePoint, atMs: n
   if (!newest.selections.some(losesTooMuch)) return undefined;
   const lagging = newest.unmatched.map(formatName).join(", ");
   const command = `fleetctl backup restore ${project} --id`;
-  const lack =
-    newest.name === point.name ? "has the data that a restore or an undo gave it" : "has run with their release";
+  const lack = isReplaced ? "has the data that a restore or an undo gave it" : "has run with their release";
+  // An ID names a point as it was in its own time, even if a restore has given up the end of its log since.
+  const offered = listPoints(view, project, atMs).find(({ anchor }) => anchor.id === point.anchor.id) ?? point;
   return (
     `${project} has backups up to ${formatInstant(newest.atMs)}, but no backup of ${lagging} ${lack}. ` +
     `To keep the newest data, run: ${command} ${newest.anchor.id}. ` +
-    `To return all volumes and the code to ${formatInstant(point.atMs)}, run: ${command} ${point.anchor.id}`
+    `To return all volumes and the code to ${formatInstant(offered.atMs)}, run: ${command} ${offered.anchor.id}`
   );
 }

@@ -20,6 +20,7 @@ const ROLLOUT_MS = 30_000;
 const QUESTION_MS = 3_600_000;
 /** Finds the answer that takes the complete restore point. That is the point which the status has promised. */
 const ANSWER = /To (?:return all volumes|restore \S+ without that backup).*? restore (\S+) --id (\w+)/;
+const OFFERED_TIME = /To return all volumes and the code to (.+? UTC)/;
 
 /** What has happened in the recovered cluster. */
 interface Outcome {
@@ -69,6 +70,8 @@ export class Drill {
 
   #verifyQuestion(volumes: readonly VolumeEntity[], { answer, found }: Outcome): void {
     if (answer === undefined) return;
+    // Until restored data has its own backup, the operator chooses between it and the newest data of the other volumes.
+    if (this.#cluster.nowMs - this.#model.volumeRestoredMs <= PROMISE_MS) return;
     const timesMs = volumes.map(({ path }) => this.#ledger.findLastTime(path, found.get(path)) ?? -Infinity);
     const lossMs = this.#cluster.nowMs - Math.min(...timesMs);
     demand(lossMs > QUESTION_MS, "ends", "the recovery waits for an answer, although no volume loses an hour");
@@ -102,6 +105,9 @@ export class Drill {
       demand(waitedMs < RECOVERY_MS, "ends", `the recovery has not: ${messages}`);
       const [, volume, backup] = ANSWER.exec(messages) ?? [];
       if (volume !== undefined && outcome.answer === undefined) {
+        const { plan } = await user.call("planRestore", { volume, backup });
+        const time = OFFERED_TIME.exec(messages)?.[1] ?? "";
+        demand(plan[0]?.includes(time) === true, "effect", `the recovery has offered ${time}, but ${plan[0]}`);
         const { operations } = await user.call("restoreBackup", { volume, backup });
         outcome.answer = operations[0]?.id;
       }

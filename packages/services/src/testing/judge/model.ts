@@ -90,6 +90,8 @@ export class Model {
   recreatedMs = -Infinity;
   /** When the user has last destroyed or pruned a service. */
   removedMs = -Infinity;
+  /** When the user has last restored a single volume. */
+  volumeRestoredMs = -Infinity;
   /** Whether a restore has failed, which may leave the services stopped until the user decides how to go on. */
   mayBeHeld = false;
 
@@ -97,6 +99,7 @@ export class Model {
     const { command } = typed;
     for (const name of listDoomed(typed)) this.latest.delete(name);
     if (listDoomed(typed).length > 0) this.removedMs = nowMs;
+    if (command.verb === "restore" && command.words.length > 0) this.volumeRestoredMs = nowMs;
     const isRecreated = ({ name }: Service) => !typed.before.services.has(name) && this.listFiles(name).some(hasData);
     if (command.file.some(isRecreated)) this.recreatedMs = nowMs;
     for (const service of command.file) this.latest.set(service.name, service);
