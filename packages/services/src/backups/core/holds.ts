@@ -37,11 +37,6 @@ export function listRecoveryChoices(view: ServiceView): Choice[] {
   );
 }
 
-/** Returns what the operator has to decide before a recovery restores a volume. */
-export function findQuestion(view: ServiceView, { id }: VolumeRecord): string | undefined {
-  return listOpenRestores(view).find(({ choices }) => choices.some(({ volume }) => volume === id))?.question;
-}
-
 /** Reports whether a lost volume has no backup to return to, because it is younger than the release of the recovery. */
 export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean {
   const wantedMs = view.single("backup")?.recovery?.atMs ?? Infinity;
@@ -60,11 +55,16 @@ export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean 
   });
 }
 
-/** Returns the restore of which an operation is a part. */
-export const findParent = (view: ServiceView, { id, cause, volumes }: OperationRecord): ProjectRestore | undefined =>
-  listOpenRestores(view).find(({ operations, choices }) =>
-    cause === "recovery" ? choices.some(({ volume }) => volumes.includes(volume)) : operations.includes(id),
-  );
+/**
+ * Returns the restore of which an operation is a part. A recovery's operation never belongs to a user's restore, which
+ * may be waiting for it to end.
+ */
+export function findParent(view: ServiceView, { id, cause, volumes }: OperationRecord): ProjectRestore | undefined {
+  const restores = listOpenRestores(view);
+  if (cause !== "recovery") return restores.find(({ operations }) => operations.includes(id));
+  const recoveries = restores.filter((restore) => restore.cause === "recovery");
+  return recoveries.find(({ choices }) => choices.some(({ volume }) => volumes.includes(volume)));
+}
 
 /** Returns why an operation with its new data must not switch to it yet. */
 export function explainBarrier(view: ServiceView, operation: OperationRecord): string | undefined {

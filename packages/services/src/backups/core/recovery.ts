@@ -5,7 +5,8 @@ import type { OperationRecord, VolumeRecord } from "@keelson/service-records/sch
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
-import { findQuestion, isDispensable, listOpenRestores, listRecoveryChoices } from "./holds.ts";
+import { findProject } from "./code.ts";
+import { isDispensable, listOpenRestores, listRecoveryChoices } from "./holds.ts";
 import { listMissingLabels } from "./labels.ts";
 import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
@@ -59,6 +60,17 @@ function groupRemoved(view: ServiceView, volume: VolumeRecord): Group {
   const removed = ofProject.filter(({ isRemoved, machineId }) => isRemoved && machineId === volume.machineId);
   const homeId = findUsersMachine(view, volume);
   return { units: [], volumes: removed.filter((one) => findUsersMachine(view, one) === homeId), others: [] };
+}
+
+/**
+ * Returns what the operator has to decide before a recovery restores a volume. All volumes of the project wait, since
+ * the answer may name a point with other volumes than the proposed one.
+ */
+function findQuestion(view: ServiceView, volume: VolumeRecord): string | undefined {
+  const asking = listOpenRestores(view).filter(({ question }) => question !== undefined);
+  const choosing = asking.find(({ choices }) => choices.some((one) => one.volume === volume.id));
+  const restore = choosing ?? asking.find(({ project }) => project === findProject(view, volume));
+  return restore?.question;
 }
 
 /** Returns the operation that restores a lost volume, or why it cannot start yet. */
