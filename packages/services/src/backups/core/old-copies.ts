@@ -2,12 +2,15 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { CopyFacts, OldCopy, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import { ServiceError } from "@keelson/service-records/schemas";
 import { findProject } from "./code.ts";
 import { findParent } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
 import { isConsistent } from "./moments.ts";
 import { isAwaitingReplay } from "./replay.ts";
 import { findReleaseOfFiles } from "./saved.ts";
+import { formatTime } from "./sources.ts";
+import { formatName } from "./usage.ts";
 
 /** Returns the id by which users choose a copy. The copies that the restore of a project has left share one. */
 export const identifyCopy = ({ restore, operation }: OldCopy): string => restore ?? operation;
@@ -19,6 +22,20 @@ export const findCopy = ({ oldCopies }: VolumeRecord, id: string | undefined): O
 export function chooseCopy(volumes: readonly VolumeRecord[], id: string | undefined): OldCopy | undefined {
   if (volumes.some(({ backups }) => backups.some((backup) => backup.id === id))) return undefined;
   return volumes.map((volume) => findCopy(volume, id)).find((copy) => copy !== undefined);
+}
+
+/**
+ * The copy of the last operation may have expired, or have been on a machine that is gone. An earlier one lacks more than
+ * the user expects.
+ *
+ * @throws ServiceError
+ */
+export function requireLastCopy(volumes: readonly VolumeRecord[], copy: OldCopy): void {
+  const replaced = volumes.find(({ arrivedMs = 0 }) => arrivedMs > copy.atMs);
+  if (replaced === undefined) return;
+  throw new ServiceError(
+    `${formatName(replaced)} has no old copy from its last restore, import or move. To return to the earlier one of ${formatTime(copy.atMs)}, add --id ${identifyCopy(copy)}`,
+  );
 }
 
 /** Returns the volumes that one operation has replaced on one machine. They belong together. */

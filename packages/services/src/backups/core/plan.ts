@@ -20,7 +20,7 @@ import { planInPlace } from "./in-place.ts";
 import { findRestoredSet, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
 import { findLastBackup } from "./moments.ts";
-import { findCopy } from "./old-copies.ts";
+import { findCopy, requireLastCopy } from "./old-copies.ts";
 import { listPredecessors } from "./predecessors.ts";
 import { planPrune } from "./pruning.ts";
 import { isAwaitingReplay } from "./replay.ts";
@@ -133,6 +133,7 @@ const PLANNERS = {
       throw new ServiceError(
         `only the log ${returning.map(formatName).join(", ")} still has that old copy, and it is of no use without its data. Restore a backup instead (see: fleetctl backup list)`,
       );
+    if (id === undefined) requireLastCopy(returning, copy);
     return { ...planSwitch(subject, copy.machineId, ["check-copy"]), copies: [copy.operation] };
   },
 } satisfies Record<string, (subject: Subject) => Plan>;
