@@ -26,7 +26,12 @@ export interface Recovered {
 export async function loseCluster(site: Site, monitor: Monitor): Promise<Disaster> {
   await waitFor("a list of operations", () => monitor.listOperations(), PATIENCE);
   // Right after a restore, the status reports a problem instead of a time, so there would be nothing to compare.
-  const readRecoverableMs = async () => (await monitor.sample())?.recoverableMs;
+  const readRecoverableMs = async () => {
+    const recoverableMs = (await monitor.sample())?.recoverableMs;
+    // That problem cannot end during an outage of the storage.
+    if (recoverableMs === undefined) await site.offSite.switchOn();
+    return recoverableMs;
+  };
   const shownMs = await waitFor("a recoverable time of the database", readRecoverableMs, PATIENCE);
   const lostMs = Date.now();
   await site.loseServers();
