@@ -70,7 +70,11 @@ export class OutcomeCheck implements Check {
     const isServer = listServers(before).some(([server]) => server === name);
     if (command.verb === "restart") return name === undefined ? before.services.size > 0 : isServer;
     if (command.verb !== "scale") return command.verb === "secret";
-    const isPinned = this.#model.listFiles(readWord(command, 0)).some((one) => hasData(one) || one.keys.publish);
+    const files = this.#model.listFiles(readWord(command, 0));
+    // While it had no replicas, other services may have created its shared volumes on different machines.
+    const isStarting = before.services.get(readWord(command, 0))?.wanted === 0;
+    if (isStarting && files.some(({ keys }) => keys.shares !== undefined)) return false;
+    const isPinned = files.some((one) => hasData(one) || one.keys.publish);
     return isServer && (!isPinned || Number(readWord(command, 1)) <= 1);
   }
 
