@@ -1,5 +1,6 @@
 // Finds out what the loss of all servers would cost at this moment. It recovers a copy of the cluster from the off-site
 // location, and compares what that finds with the ledger and with the status. The cluster itself goes on.
+import { assert } from "@keelson/types";
 import type { VolumeEntity } from "../../api/entities.ts";
 import { recoverElsewhere } from "../sim-recovery.ts";
 import { SimVolumes } from "../sim-volumes.ts";
@@ -31,6 +32,15 @@ interface Outcome {
   plan: string;
   /** The restore with which the operator has answered a question of the recovery. */
   answer?: string;
+}
+
+/** If a question names a time, its command must lead there. The question about an unfinished deploy names none. */
+function verifyOfferedTime(question: string, plan: readonly string[]): void {
+  const [summary] = plan;
+  assert(summary !== undefined, "the plan of a restore begins with its restore point");
+  const [, time] = OFFERED_TIME.exec(question) ?? [];
+  if (time === undefined) return;
+  demand(summary.includes(time), "effect", `the recovery has offered ${time}, but ${summary}`);
 }
 
 export class Drill {
@@ -106,8 +116,7 @@ export class Drill {
       const [, volume, backup] = ANSWER.exec(messages) ?? [];
       if (volume !== undefined && outcome.answer === undefined) {
         const { plan } = await user.call("planRestore", { volume, backup });
-        const time = OFFERED_TIME.exec(messages)?.[1] ?? "";
-        demand(plan[0]?.includes(time) === true, "effect", `the recovery has offered ${time}, but ${plan[0]}`);
+        verifyOfferedTime(messages, plan);
         const { operations } = await user.call("restoreBackup", { volume, backup });
         outcome.answer = operations[0]?.id;
       }
