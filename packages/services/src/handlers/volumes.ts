@@ -40,6 +40,7 @@ import { endCopy } from "../core/copy.ts";
 import { isData } from "../data/core/volumes.ts";
 import { isOldCopy, planRestore, restoreProject, undoProject } from "../restores/api.ts";
 import { isProjectName, orderTests } from "../restores/core/orders.ts";
+import { requireNoMigration } from "../restores/core/running-migrations.ts";
 import { findUndoneProject } from "../restores/core/undo.ts";
 import { canCancelRestore, describePoints, describeRestore } from "../restores/describe.ts";
 import { recoverCluster } from "../restores/recover.ts";
@@ -168,6 +169,7 @@ async function prepare(parts: Parts): Promise<void> {
 async function submit(parts: Parts, make: (situation: Situation) => UserOrder[]): Promise<OperationRecord[]> {
   await prepare(parts);
   const [orders, operations]: [UserOrder[], OperationRecord[]] = [make(readSituation(parts)), []];
+  for (const order of orders) requireNoMigration(parts.view, order);
   for (const order of orders) operations.push(await decide(parts, (now, change) => enqueue(now, change, order)));
   return operations;
 }

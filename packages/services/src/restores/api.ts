@@ -29,6 +29,7 @@ import { readReleaseFiles } from "./controller.ts";
 import { checkCordons } from "./core/offline.ts";
 import { isProjectName, orderProjectRestore } from "./core/orders.ts";
 import { checkRelease } from "./core/release.ts";
+import { requireNoMigration } from "./core/running-migrations.ts";
 import { findProjectOfCopy, findUndoneProject, orderProjectUndo } from "./core/undo.ts";
 
 type Order = (situation: Situation, change: Transaction) => ProjectRestore;
@@ -102,6 +103,7 @@ export function isOldCopy(
 
 function planVolumes(situation: Situation, { volume, ...request }: CallRequest<"planRestore">) {
   const orders = orderRestore(situation, volume, request);
+  for (const order of orders) requireNoMigration(situation.view, order);
   if (request.from !== undefined && matchVolumes(situation, volume).length + matchUsers(situation, volume).length === 0)
     return { choices: [], plan: [`create the volume ${volume} from a backup of ${request.from}`] };
   const choices = orders.flatMap((order) => {
