@@ -86,10 +86,10 @@ async function retire(context: Context, { machine }: Site, copies: readonly Copy
     if (aside !== undefined) kept.push(aside);
     if (link !== undefined) await THIS_MACHINE.run('[ ! -h "$1" ] || rm "$1"', [link]);
   }
-  for (const { path, machineId, state, oldCopies } of (await services.call("listVolumes", {})).volumes) {
+  for (const { id, path, machineId, state, oldCopies } of (await services.call("listVolumes", {})).volumes) {
     // The directory is gone, so removeVolume deletes only its record. A volume with old copies is skipped, because the
     // call would delete those, too.
-    if (machineId !== machine.id || state !== "unused" || oldCopies.length > 0) continue;
+    if (id === undefined || machineId !== machine.id || state !== "unused" || oldCopies.length > 0) continue;
     if (!paths.some((one) => isWithin(path, one))) continue;
     const { operations } = await services.call("removeVolume", { volume: `${path}@${machine.name}`, scope: "volume" });
     for (const operation of operations) await waitForOperation(context, operation);
