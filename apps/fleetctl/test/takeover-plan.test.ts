@@ -3,6 +3,7 @@ import { mkdir, mkdtempDisposable, realpath, symlink, utimes, writeFile } from "
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
+import { assert } from "@keelson/types";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Computer } from "../src/takeover/computer.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
@@ -14,7 +15,7 @@ import { listLayerFiles } from "../src/takeover/loose-files.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
-import { listChanges } from "../src/takeover/settings.ts";
+import { listChanges, listRetargetedPorts } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
 import { containerOf, mountOf } from "../src/takeover/testing.ts";

@@ -4,10 +4,12 @@ import { posix } from "node:path";
 import type { Project } from "@keelson/compose";
 import type { Findings } from "./findings.ts";
 import type { Process } from "./inspected.ts";
-import type { DockerContainer } from "./inventory.ts";
+import type { DockerContainer, DockerPort } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
 import type { Comparison } from "./situation.ts";
+
+const PORT_MAX = 65_535;
 
 export async function checkSettings(
   { site, project, docker, replicas }: Comparison,
@@ -20,7 +22,9 @@ export async function checkSettings(
     if (process.Env === undefined) continue;
     const image = (await inspectImage(site.docker, imageId))?.Config;
     const service = project.services.get(container.service);
-    const changed = service === undefined || image === undefined ? [] : listChanges(service, process, image ?? {});
+    if (service === undefined) continue;
+    const changed = listRetargetedPorts(service, container.ports).map((port) => `the target of port ${port}`);
+    if (image !== undefined) changed.push(...listChanges(service, process, image ?? {}));
     if (changed.length > 0)
       findings.refuse(
         `${name} differs from the files here in ${changed.join(", ")}. Name the same files and --env-file, and set the same variables, as for Docker. Proxy variables from Docker's own settings belong in the file. If you want the change, recreate the container with docker compose first`,
@@ -52,6 +56,22 @@ export function listChanges(service: Service, present: Process, image: Process):
   const presentUser = present.User || undefined;
   if (wantedUser !== presentUser) changed.push("its user");
   return changed;
+}
+
+/** Returns the published ports that the file leads to another port of the container. */
+export function listRetargetedPorts(service: Service, ports: readonly DockerPort[]): number[] {
+  const wanted = new Map<string, number[]>();
+  for (const item of service.peek("ports")?.items ?? []) {
+    const protocol = item.peek("protocol")?.text ?? "tcp";
+    const published = Number.parseInt(String(item.peek("published")?.text), 10);
+    const [first = 0, last = first] = String(item.peek("target")?.text).split("-").map(Number);
+    for (let target = first; target <= Math.min(last, PORT_MAX); target++)
+      wanted.getOrInsert(`${published + target - first}/${protocol}`, []).push(target);
+  }
+  const retargeted = new Set<number>();
+  for (const { port, protocol, target } of ports)
+    if (port !== undefined && wanted.get(`${port}/${protocol}`)?.includes(target) === false) retargeted.add(port);
+  return [...retargeted];
 }
 
 function listChangedVariables(service: Service, present: Process, image: Process): string[] {
