@@ -168,13 +168,18 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toEqual([expect.stringContaining("lost: /dump.rdb. ")]);
   });
 
-  it("finds the files of a service without replicas, including empty ones", async () => {
+  it("finds the files of a service without replicas, including empty and old ones", async () => {
     for (const path of ["www/photo", "www/install.lock", "etc/hosts", "etc/site.conf", "tmp/x"]) {
       await write(`kept/shop-web@2/1-a/upper/${path}`, path === "www/photo" ? "data" : "");
       await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 4e9, 4e9);
     }
-    const list = (service: string) => listLayerFiles(service, ["/etc/site.conf"], `${root}/kept`);
-    expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/photo"]);
+    for (const path of ["www/of-image", "www/unpacked"]) {
+      await write(`kept/shop-web@2/1-a/upper/${path}`, "data");
+      await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 1, 1);
+    }
+    const listKnown = async () => new Set(["/www/of-image", "/www/photo"]);
+    const list = (service: string) => listLayerFiles(service, ["/etc/site.conf"], listKnown, `${root}/kept`);
+    expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/photo", "/www/unpacked"]);
     expect(await list("shop")).toBeUndefined();
   });
 

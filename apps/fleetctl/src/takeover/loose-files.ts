@@ -17,12 +17,13 @@ const DESCRIBE = `cd "/proc/$1/root" && xargs -0 -r stat --printf '%f %Y %n\\0' 
 
 /**
  * Prints the type and the name of each change in the writable layers of a service, which outlast its replicas. A
- * character device marks a deletion. Files of the image whose owner has changed are older than the layer.
+ * character device marks a deletion. Files that were last written before the layer began get the type `o`.
  */
 const LIST_LAYERS = `for layer in "$1"@*/*/; do
   [ -d "$layer/upper" ] || continue
   printf 'd /\\0'
-  find "$layer/upper" -ignore_readdir_race '(' -type c -o -type f,l -newermt "@$(stat -c %W "$layer")" ')' -printf '%y /%P\\0'
+  find "$layer/upper" -ignore_readdir_race '(' -type c -o -type f,l -newermt "@$(stat -c %W "$layer")" ')' -printf '%y /%P\\0' \\
+    -o -type f,l -printf 'o /%P\\0'
 done`;
 
 const isLoose = (path: string, targets: readonly string[]): boolean =>
@@ -41,16 +42,28 @@ export function explainLooseFiles(name: string, files: readonly string[], progra
  * Returns what a service's replicas on this machine have changed outside of their mounts, or undefined if none of them
  * has run here.
  * @param targets the mount points, for which the runtime creates empty files
+ * @param listKnown returns the paths that Docker's container has
  */
 export async function listLayerFiles(
   service: string,
   targets: readonly string[],
+  listKnown: () => Promise<ReadonlySet<string>>,
   directory = "/var/lib/rkt/pods/kept",
 ): Promise<string[] | undefined> {
   const output = await THIS_MACHINE.run(LIST_LAYERS, [`${directory}/${service}`]);
   if (output === "") return undefined;
-  const changes = output.split("\0").filter((line) => /^[cfl]/.test(line) && isLoose(line.slice(2), targets));
+  const loose = output.split("\0").filter((line) => /^[cflo]/.test(line) && isLoose(line.slice(2), targets));
+  // An old file may be one of the image whose owner has changed. But programs such as tar and mv keep times, too.
+  const isOld = (line: string) => line.startsWith("o");
+  const known = loose.some(isOld) ? await listKnown() : new Set<string>();
+  const changes = loose.filter((line) => !isOld(line) || !known.has(line.slice(2)));
   return [...new Set(changes.map((line) => formatChange(line.slice(2), line.startsWith("c"))))].toSorted();
+}
+
+/** Returns the paths of all files in a container, which need not be running. */
+export async function listFiles(docker: Computer, { id }: DockerContainer): Promise<Set<string>> {
+  const output = await docker.run(`${DOCKER} export "$1" | tar -tf - --quoting-style=literal`, [id]);
+  return new Set(output.split("\n").map((name) => `/${name}`));
 }
 
 /** Returns the lines of `docker diff`. */

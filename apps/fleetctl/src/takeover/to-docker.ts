@@ -15,7 +15,7 @@ import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
 import { checkOwnHostNames } from "./identity.ts";
-import { explainLooseFiles, listLayerFiles } from "./loose-files.ts";
+import { explainLooseFiles, listFiles, listLayerFiles } from "./loose-files.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { hasRunSince, readRecord, type TakeoverRecord } from "./record.ts";
@@ -181,11 +181,14 @@ function listTargets({ project, docker }: Situation, name: string): string[] {
 
 /** Destroying a service deletes what its containers have changed outside of their volumes, even if it is stopped. */
 async function checkLayers(situation: Situation, findings: Findings): Promise<void> {
-  const { context, site, services, forgetData } = situation;
+  const { context, site, project, docker, services, forgetData } = situation;
   const hasOtherMachines = (await context.client.machines()).length > 1;
   for (const { name, replicas, stopped, job } of services) {
     if (job !== undefined || forgetData.includes(name)) continue;
-    const files = await listLayerFiles(name, listTargets(situation, name));
+    const container = docker.containers.find((one) => serviceName(project.name, nameOf(one.service)) === name);
+    const listKnown = async () =>
+      container === undefined ? new Set<string>() : await listFiles(site.docker, container);
+    const files = await listLayerFiles(name, listTargets(situation, name), listKnown);
     const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
     // A stopped service that has no layer on this machine may have left one on another.
     const mayHaveRunElsewhere = files === undefined && stopped !== undefined && hasOtherMachines;
