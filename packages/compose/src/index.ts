@@ -9,6 +9,7 @@ export {
 } from "./read/project.ts";
 export { ComposeError } from "./report.ts";
 export { locateCopy } from "./translate/copies.ts";
+export { GUARD_KEYS } from "./translate/ingress/guard.ts";
 export { nameAnonymousVolume, OF_MACHINE } from "./translate/mount.ts";
 export { nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
 export type { Build } from "./translate/output.ts";

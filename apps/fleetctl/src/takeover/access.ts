@@ -1,6 +1,6 @@
 // Checks that a takeover changes nobody's access: the same ports on the same addresses, under the same firewall rules.
 
-import { nameOf } from "@keelson/compose";
+import { GUARD_KEYS, nameOf } from "@keelson/compose";
 import { judgeAdmission } from "@keelson/machine-guard/core";
 import { serviceName } from "@keelson/services/definition";
 import { parseJsonObject } from "@keelson/types";
@@ -22,7 +22,7 @@ import { listSuccessions } from "./matching.ts";
 import { checkNetworks } from "./networks.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
 import type { Site } from "./site.ts";
-import type { Situation } from "./situation.ts";
+import type { Comparison, Situation } from "./situation.ts";
 
 const INGRESS_PORTS = [80, 443];
 
@@ -144,5 +144,18 @@ export async function checkReturningPorts(
           `the firewall restricts port ${port}, but Docker would open it to everybody for ${name}. Add the restriction to the chain DOCKER-USER, or remove that port from the file`,
         );
     }
+  }
+}
+
+/** Refuses the way back if only the cluster's ingress keeps visitors out. Docker ignores `x-fleet`. */
+export function checkReturningGuards({ project, forgetData }: Comparison, findings: Findings): void {
+  const consent = `${project.name}:access`;
+  if (forgetData.includes(consent)) return;
+  for (const [name, service] of project.services) {
+    const keys = GUARD_KEYS.filter((key) => service.peek("x-fleet")?.peek(key) !== undefined);
+    if (keys.length > 0)
+      findings.refuse(
+        `Docker ignores x-fleet, so ${keys.join(" and ")} would no longer protect ${name}. Set up the same restriction in the proxy that you use with Docker, and then add --forget-data ${consent}`,
+      );
   }
 }

@@ -8,7 +8,7 @@ import { quoteShellWord } from "@keelson/types";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
-import { checkReturningPorts } from "./access.ts";
+import { checkReturningGuards, checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
@@ -126,6 +126,7 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
   }
   if (!situation.isRepeated) {
     await checkDeployed(context, situation.options, comparison, services, findings);
+    checkReturningGuards(comparison, findings);
     await checkSettings(comparison, findings);
     await checkReadFiles(comparison, pairs, findings);
     await checkProjectFiles(comparison, [...copies.values()], findings);
