@@ -51,6 +51,11 @@ const ALBUM_RECORD = {
   services: ["album-web"],
 };
 
+const GALLERY = `services:
+  web: {image: box, init: true, command: httpd -f, volumes: ["data:/data"], secrets: [password]}
+volumes: {data: {}}
+secrets: {password: {environment: PASSWORD}}`;
+
 // Each test goes on where the previous one has ended.
 describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scaled(1_200_000) }, () => {
   const parts = new AsyncDisposableStack();
@@ -193,6 +198,27 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inSite("docker compose up -d", "m2");
     expect(await eventually(READ_SITE, "m2")).toBe("new\n".repeat(3));
     expect(await inSite("cat /srv/disk/page", "m2")).toBe("new\n");
+  });
+
+  it("goes back with neither a revoked secret nor an image that was rolled back, and loses no old file", async () => {
+    const inGallery = (script: string) => servers.on("m1", `mkdir -p gallery; cd gallery\n${script}`);
+    await inGallery(`echo '${GALLERY}' >compose.yaml; echo PASSWORD=old >.env; docker compose up -d`);
+    await expect(inGallery(`PASSWORD=other ${TAKE_OVER.trim()}`)).rejects.toThrow(
+      "/run/secrets/password in gallery-web-1 differs",
+    );
+    await inGallery(`${TAKE_OVER}
+      echo PASSWORD=new >.env; fleetctl deploy .
+      echo 'FROM box' | docker build --label version=2 -t box:2 -; fleetctl image push box:2
+      sed -i 's/image: box/image: box:2/' compose.yaml; fleetctl deploy .; fleetctl rollback gallery
+      fleetctl exec gallery-web -- sh -c 'chown 1 /www/index.html; touch -t 202001010000 /www/photo'`);
+    await expect(inGallery("fleetctl destroy --to-docker .")).rejects.toThrow(
+      /lost: \/www\/photo\. .*the files here name box:2.*\/run\/secrets\/password in gallery-web-1 differs/s,
+    );
+    await inGallery(`sed -i 's/image: box:2/image: box/' compose.yaml
+      fleetctl exec gallery-web -- mv /www/photo /data\n${GO_BACK}`);
+    expect(await inGallery("docker compose exec -T web sh -c 'ls /data; cat /run/secrets/password'")).toBe(
+      "photo\nnew",
+    );
   });
 
   it("protects the files of a project that release 0.6.0 has taken over", async () => {

@@ -5,6 +5,7 @@ import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import { checkReturningGuards } from "../src/takeover/access.ts";
 import { Computer } from "../src/takeover/computer.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
 import { Findings } from "../src/takeover/findings.ts";
@@ -18,6 +19,7 @@ import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import { listChanges, listRetargetedPorts } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
+import { checkVolumeNames } from "../src/takeover/stale-containers.ts";
 import { containerOf, mountOf } from "../src/takeover/testing.ts";
 
 describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
@@ -247,6 +249,37 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       `${root}/compose.yaml`,
       `${root}/copy/.env`,
     ]);
+  });
+
+  it.for([
+    ["{}", "shop_data", true],
+    ["{}", "shop_store", false],
+    ["{name: renamed}", "shop_data", false],
+    ["{external: true}", "data", true],
+  ] as const)("tells whether the volume %s is the container's %s: %s", async ([definition, name, isSame]) => {
+    const services = 'services: {web: {image: web, volumes: ["data:/data/"]}}';
+    await write("compose.yaml", `name: shop\n${services}\nvolumes: {data: ${definition}}`);
+    const findings = new Findings();
+    checkVolumeNames(describeSituation({ mounts: [mountOf(name, "/data")] }, []), findings);
+    expect(findings.problems).toHaveLength(isSame ? 0 : 1);
+  });
+
+  it("refuses the way back if only x-fleet protects a service, until the user consents", async () => {
+    await write("compose.yaml", "name: shop\nservices: {web: {image: web, x-fleet: {AllowIP: 192.0.2.0/24}}}");
+    const findings = new Findings();
+    checkReturningGuards(describeSituation({}, [], { forgetData: ["shop:access"] }), findings);
+    expect(findings.problems).toEqual([]);
+    checkReturningGuards(describeSituation({}, []), findings);
+    expect(findings.problems).toEqual([expect.stringContaining("AllowIP would no longer protect web")]);
+  });
+
+  it("finds the ports that the file leads to another target", async () => {
+    await write("compose.yaml", 'services: {web: {image: web, ports: ["80:81", "53:53/udp", "90-91:70-71"]}}');
+    const service = openProject().services.get("web");
+    assert(service !== undefined, "the file has that service");
+    const portOf = (port: number, target: number) => ({ address: "0.0.0.0", port, target, protocol: "tcp" });
+    const ports = [portOf(80, 80), portOf(53, 54), portOf(90, 71), portOf(91, 71)];
+    expect(listRetargetedPorts(service, ports)).toEqual([80, 90]);
   });
 
   it("refuses a file that differs from the containers", async () => {

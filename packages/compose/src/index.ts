@@ -16,3 +16,4 @@ export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";
 export { listServiceKeys } from "./translate/pre-start.ts";
 export { leaveOutDockerTools, translateProject } from "./translate/project.ts";
+export { identityOf } from "./translate/secrets.ts";

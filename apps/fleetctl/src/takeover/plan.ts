@@ -13,6 +13,7 @@ import { listSuccessions } from "./matching.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
+import { checkInlineFiles } from "./stale-containers.ts";
 
 export interface Plan extends DataPlan {
   /** What happens to everything that is not copied, in words. */
@@ -24,6 +25,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   const findings = new Findings();
   checkContainers(situation, findings);
   await checkSettings(situation, findings);
+  await checkInlineFiles(situation, findings);
   await checkDaemonSettings(situation, findings);
   const data = await planData(situation, findings);
   await checkHostPaths(situation, findings);

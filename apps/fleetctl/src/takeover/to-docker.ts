@@ -23,6 +23,7 @@ import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import { lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Comparison } from "./situation.ts";
+import { checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
 import type { Copy } from "./transfer.ts";
 
 interface Situation extends Omit<Comparison, "replicas"> {
@@ -128,14 +129,21 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     await checkDeployed(context, situation.options, comparison, services, findings);
     checkReturningGuards(comparison, findings);
     await checkSettings(comparison, findings);
+    await checkInlineFiles(comparison, findings);
     await checkReadFiles(comparison, pairs, findings);
     await checkProjectFiles(comparison, [...copies.values()], findings);
   }
+  checkVolumeNames(comparison, findings);
   await checkShared(comparison, pairs, findings);
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")
       findings.refuse(`${name} is no longer at ${from}. Bring it back to this machine (see: fleetctl volume list)`);
+  for (const [to, sources] of Map.groupBy(copies.values(), (copy) => copy.to))
+    if (sources.length > 1)
+      findings.refuse(
+        `${sources.map(({ from }) => from).join(" and ")} would both be copied to ${to}. Run docker compose create --force-recreate`,
+      );
   findings.check();
   return [...copies.values()];
 }

@@ -1,0 +1,69 @@
+// Docker Compose does not replace a container after every change of the file. It keeps the secrets and configs that it
+// has copied into it, and a volume whose `name` has changed.
+import { posix } from "node:path";
+import { identityOf, type Project } from "@keelson/compose";
+import { quoteShellWord } from "@keelson/types";
+import { DOCKER } from "./computer.ts";
+import type { Findings } from "./findings.ts";
+import type { DockerContainer } from "./inventory.ts";
+import { listSuccessions } from "./matching.ts";
+import type { Comparison } from "./situation.ts";
+
+const DIRECTORIES = { secrets: "/run/secrets", configs: "/" };
+
+/** Prints a file of a container, which need not be running. Prints nothing if there is no such file. */
+const PRINT_FILE = `${DOCKER} cp -L "$1:$2" - 2>/dev/null | tar -xOf - 2>/dev/null || :`;
+
+/** Returns the secrets and configs of a service that come from a variable or from the Compose file, by their paths. */
+function listInlineFiles({ root, services, lookup }: Project, service: string): Map<string, string> {
+  const files = new Map<string, string>();
+  for (const [kind, directory] of Object.entries(DIRECTORIES))
+    for (const use of services.get(service)?.peek(kind)?.items ?? []) {
+      const source = use.peek("source")?.text;
+      if (source === undefined) continue;
+      const definition = root.peek(kind)?.peek(source);
+      const variable = definition?.peek("environment")?.text;
+      const text = variable === undefined ? definition?.peek("content")?.text : lookup(variable);
+      const target = use.peek("target")?.text ?? source;
+      if (text !== undefined) files.set(posix.resolve(directory, target), text);
+    }
+  return files;
+}
+
+const hasStarted = ({ startedAt }: DockerContainer): boolean => !startedAt.startsWith("0001-");
+
+/** Refuses a container whose copy of a secret or a config differs from the files. It may hold a revoked password. */
+export async function checkInlineFiles(comparison: Comparison, findings: Findings): Promise<void> {
+  const { site, project, docker, replicas, forgetData } = comparison;
+  for (const { container } of listSuccessions(replicas, docker.containers)) {
+    const { id, name, service } = container;
+    if (forgetData.includes(name)) continue;
+    for (const [path, wanted] of listInlineFiles(project, service)) {
+      const present = await site.docker.run(PRINT_FILE, [id, path]);
+      // Some versions of Compose copy these files only when they start the container.
+      if (present === wanted || (present === "" && !hasStarted(container))) continue;
+      findings.refuse(
+        `${path} in ${name} differs from the files here. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, recreate the container with docker compose and --force-recreate. If the container has changed that file itself, add --forget-data ${quoteShellWord(name)}`,
+      );
+    }
+  }
+}
+
+/** Refuses a container that mounts another volume than its file names. Data that goes there would soon be left behind. */
+export function checkVolumeNames({ project, docker, replicas }: Comparison, findings: Findings): void {
+  for (const { container } of listSuccessions(replicas, docker.containers))
+    for (const item of project.services.get(container.service)?.peek("volumes")?.items ?? []) {
+      const key = item.peek("source")?.text;
+      const target = item.peek("target")?.text;
+      if (item.peek("type")?.text !== "volume" || key === undefined || target === undefined) continue;
+      const definition = project.root.peek("volumes")?.fields.get(key);
+      if (definition === undefined) continue;
+      const { isExternal, name } = identityOf(definition);
+      const wanted = name ?? (isExternal ? key : `${container.project}_${key}`);
+      const mount = container.mounts.find((one) => one.target === posix.resolve("/", target));
+      if (mount !== undefined && mount.name !== wanted)
+        findings.refuse(
+          `${container.name} mounts ${mount.name} at ${mount.target}, but the file names ${wanted}. Run docker compose create --force-recreate`,
+        );
+    }
+}
