@@ -282,6 +282,12 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(listRetargetedPorts(service, ports)).toEqual([80, 90]);
   });
 
+  it("leaves it to Docker Compose to stop a container with a pre_stop hook", async () => {
+    await write("compose.yaml", "name: shop\nservices: {web: {image: web, pre_stop: [{command: save}]}}");
+    await expect(plan({}, [])).rejects.toThrow("Run docker compose stop first");
+    await expect(plan({ isRunning: false }, [])).resolves.toMatchObject({ copies: [] });
+  });
+
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };

@@ -79,6 +79,11 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
     if ((definition?.peek("restart") ?? definition?.peek("deploy")?.peek("restart_policy")) === undefined)
       findings.refuse(`Docker restarts ${name}, but the file does not say so. Add restart: ${restart} to its service`);
   }
+  for (const { name, isRunning, service } of successors)
+    if (isRunning && project.services.get(service)?.peek("pre_stop") !== undefined)
+      findings.refuse(
+        `${name} has a pre_stop hook, which only Docker Compose can run. Run docker compose stop first, and repeat the command`,
+      );
   for (const { name, isRunning, isOneOff, service } of docker.containers) {
     if (!isOneOff && replicas.some((replica) => replica.service === nameOf(service))) continue;
     if (isRunning && isOneOff)
