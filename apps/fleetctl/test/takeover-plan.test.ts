@@ -288,6 +288,21 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ isRunning: false }, [])).resolves.toMatchObject({ copies: [] });
   });
 
+  it("compares the host name, the working directory and the labels of Traefik", async () => {
+    const keys = "hostname: mq, working_dir: /data/, labels: [traefik.enable=true, note=one]";
+    await write("compose.yaml", `services: {web: {image: web, ${keys}}}`);
+    const service = openProject().services.get("web");
+    assert(service !== undefined, "the file has that service");
+    const same = { Hostname: "mq", WorkingDir: "/data", Labels: { "traefik.enable": "true" } };
+    expect(listChanges(service, same, {})).toEqual([]);
+    const other = { Hostname: "prod", Labels: { ...same.Labels, "traefik.http.routers.web.middlewares": "auth" } };
+    expect(listChanges(service, other, {})).toEqual([
+      "its working directory",
+      "its host name",
+      "the label traefik.http.routers.web.middlewares",
+    ]);
+  });
+
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };

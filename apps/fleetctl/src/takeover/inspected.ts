@@ -10,7 +10,15 @@ export interface Process {
   readonly Entrypoint?: readonly string[] | null;
   readonly Cmd?: readonly string[] | null;
   readonly User?: string;
+  readonly WorkingDir?: string;
+  readonly Hostname?: string;
+  readonly Domainname?: string;
+  readonly Labels?: Texts;
 }
+
+/** Returns what `hostname -f` prints in a container. */
+export const qualifyHostName = ({ Hostname, Domainname }: Process): string | undefined =>
+  Domainname ? `${Hostname}.${Domainname}` : Hostname;
 
 export interface InspectedContainer {
   readonly Id: string;
@@ -18,7 +26,7 @@ export interface InspectedContainer {
   readonly Created: string;
   readonly HostsPath: string;
   readonly Image: string;
-  readonly Config: Process & { readonly Image: string; readonly Hostname: string; readonly Labels: Texts };
+  readonly Config: Process & { readonly Image: string; readonly Hostname: string };
   readonly State: {
     readonly Running: boolean;
     readonly Pid: number;

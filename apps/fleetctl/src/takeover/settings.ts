@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import type { Project } from "@keelson/compose";
 import type { Findings } from "./findings.ts";
-import type { Process } from "./inspected.ts";
+import { type Process, qualifyHostName } from "./inspected.ts";
 import type { DockerContainer, DockerPort } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
@@ -55,7 +55,26 @@ export function listChanges(service: Service, present: Process, image: Process):
   const wantedUser = service.peek("user")?.text || image.User || undefined;
   const presentUser = present.User || undefined;
   if (wantedUser !== presentUser) changed.push("its user");
-  return changed;
+  const wantedDirectory = service.peek("working_dir")?.text || image.WorkingDir;
+  if (resolveDirectory(wantedDirectory) !== resolveDirectory(present.WorkingDir)) changed.push("its working directory");
+  const hostName = service.peek("hostname")?.text;
+  if (hostName && hostName !== present.Hostname && hostName !== qualifyHostName(present)) changed.push("its host name");
+  return [...changed, ...listChangedRoutes(service, present, image).map((name) => `the label ${name}`)];
+}
+
+const resolveDirectory = (path = ""): string => posix.resolve("/", path);
+
+/** The labels of Traefik say who may reach a service. */
+function listChangedRoutes(service: Service, present: Process, image: Process): string[] {
+  const wanted = new Map(Object.entries(image.Labels ?? {}));
+  for (const [name, node] of service.peek("labels")?.fields ?? []) wanted.set(name, node.text);
+  const found = new Map(Object.entries(present.Labels ?? {}));
+  return listDifferentKeys(wanted, found).filter((name) => name.startsWith("traefik."));
+}
+
+function listDifferentKeys(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): string[] {
+  const keys = new Set([...a.keys(), ...b.keys()]);
+  return [...keys].filter((key) => a.get(key) !== b.get(key));
 }
 
 /** Returns the published ports that the file leads to another port of the container. */
@@ -80,9 +99,7 @@ function listChangedVariables(service: Service, present: Process, image: Process
   for (const [name, node] of given)
     if (node.value === null) wanted.delete(name);
     else wanted.set(name, node.text);
-  const found = readVariables(present);
-  const names = new Set([...wanted.keys(), ...found.keys()]);
-  return [...names].filter((name) => wanted.get(name) !== found.get(name));
+  return listDifferentKeys(wanted, readVariables(present));
 }
 
 function hasOtherCommand(service: Service, present: Process, image: Process): boolean {
