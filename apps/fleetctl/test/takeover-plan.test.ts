@@ -303,6 +303,20 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     ]);
   });
 
+  it.for([
+    ["hostname: mq, domainname: example.com", { Hostname: "mq", Domainname: "example.com" }, "mq.example.com"],
+    ["network_mode: host", { Hostname: "old-server" }, "old-server"],
+  ] as const)("refuses data that is named after the host name of %s", async ([keys, process, name]) => {
+    const container = { hostName: process.Hostname, process, mounts: [mountOf(`${root}/uploads`, "/data")] };
+    const ours = [dataAt("/data", "uploads")];
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web, ${keys}}}`);
+    await plan(container, ours);
+    await write(`uploads/rabbit@${name}/queue`, "data");
+    await expect(plan(container, ours)).rejects.toThrow(`hostname: "${name}"`);
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web, hostname: ${name}}}`);
+    await plan(container, ours);
+  });
+
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };

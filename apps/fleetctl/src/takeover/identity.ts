@@ -1,12 +1,11 @@
-// A container's generated host name, and the address at which it reaches its server, both change in a takeover.
+// A container's host name, and the address at which it reaches its server, can both change in a takeover.
+import { hostname } from "node:os";
 import { quoteShellWord } from "@keelson/types";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
-import { listSuccessions } from "./matching.ts";
+import { qualifyHostName } from "./inspected.ts";
+import { listSuccessions, type Succession } from "./matching.ts";
 import type { Comparison } from "./situation.ts";
-
-/** Without `hostname`, Docker names a container after its ID. */
-const GENERATED = /^[\da-f]{12}$/;
 
 /** MariaDB, for example, names its PID file after the host. */
 const FIND = `name=$1; shift; find -H "$@" -mindepth 1 -name "*$name*" ! -name '*.pid' ! -type s -print -quit 2>/dev/null || :`;
@@ -30,12 +29,26 @@ async function checkHostName(computer: Computer, writer: Writer, forgetData: rea
     );
 }
 
+/** Returns the host name of a replica. */
+function findOwnHostName({ project }: Comparison, { container, replica }: Succession): string {
+  const service = project.services.get(container.service);
+  const given = service?.peek("hostname")?.text;
+  if (given) return given;
+  if (service?.peek("network_mode")?.text === "host" || service?.peek("uts")?.text === "host") return hostname();
+  return `${project.name}-${replica.service}-${replica.index}`.replaceAll("_", "-");
+}
+
 /** Refuses a takeover if a container has named its data after the host name that Docker gave it. */
 export async function checkDockerHostNames(comparison: Comparison, findings: Findings): Promise<void> {
-  const { site, project, docker, replicas, forgetData } = comparison;
-  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
-    const { name, hostName, service, mounts } = container;
-    if (!GENERATED.test(hostName) || project.services.get(service)?.peek("hostname")?.text === hostName) continue;
+  const { site, docker, replicas, forgetData } = comparison;
+  for (const succession of listSuccessions(replicas, docker.containers)) {
+    const { container, replica } = succession;
+    const { name, mounts } = container;
+    const own = findOwnHostName(comparison, succession);
+    const qualified = qualifyHostName(container.process) ?? container.hostName;
+    if (own === qualified) continue;
+    // Keelson ignores `domainname`, so a service can keep the short name and still lose the long one.
+    const hostName = own === container.hostName ? qualified : container.hostName;
     const isData = (target: string) => replica.mounts.some((one) => one.target === target && one.kind === "data");
     const paths: string[] = [];
     for (const { source, target, isWritable } of mounts) if (source && isWritable && isData(target)) paths.push(source);
@@ -46,10 +59,11 @@ export async function checkDockerHostNames(comparison: Comparison, findings: Fin
 /** Refuses the way back if a service has named its data after the host name that Keelson gave it. */
 export async function checkOwnHostNames(comparison: Comparison, findings: Findings): Promise<void> {
   const { project, docker, replicas, forgetData } = comparison;
-  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
-    if (!GENERATED.test(container.hostName) || project.services.get(container.service)?.peek("hostname")) continue;
+  for (const succession of listSuccessions(replicas, docker.containers)) {
+    const { container, replica } = succession;
     const name = `${project.name}-${replica.service}`;
-    const hostName = `${name}-${replica.index}`.replaceAll("_", "-");
+    const hostName = findOwnHostName(comparison, succession);
+    if (hostName === container.hostName) continue;
     const paths: string[] = [];
     for (const mount of replica.mounts) if (mount.kind === "data") paths.push(mount.path);
     await checkHostName(THIS_MACHINE, { name, hostName, paths }, forgetData, findings);
