@@ -221,6 +221,15 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     );
   });
 
+  it("does not go back without the data of a destroyed service", async () => {
+    const inGallery = (script: string) => servers.on("m1", `cd gallery\n${script}`);
+    await inGallery(`${TAKE_OVER}
+      fleetctl exec gallery-web -- touch /data/later; docker compose down; fleetctl destroy .`);
+    await expect(inGallery("fleetctl destroy --to-docker .")).rejects.toThrow("Docker has no place for gallery_data");
+    await inGallery(GO_BACK);
+    expect(await inGallery("docker compose exec -T web ls /data")).toBe("later\nphoto\n");
+  });
+
   it("protects the files of a project that release 0.6.0 has taken over", async () => {
     const inAlbum = (script: string) => servers.on("m1", `mkdir -p album/uploads; cd album\n${script}`);
     // That release sent such a directory with each deploy, and recorded the takeover only on the machine.

@@ -10,10 +10,9 @@ export {
 export { ComposeError } from "./report.ts";
 export { locateCopy } from "./translate/copies.ts";
 export { GUARD_KEYS } from "./translate/ingress/guard.ts";
-export { nameAnonymousVolume, OF_MACHINE } from "./translate/mount.ts";
+export { nameAnonymousVolume, nameVolume, OF_MACHINE } from "./translate/mount.ts";
 export { nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
 export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";
 export { listServiceKeys } from "./translate/pre-start.ts";
 export { leaveOutDockerTools, translateProject } from "./translate/project.ts";
-export { identityOf } from "./translate/secrets.ts";

@@ -1,7 +1,7 @@
 // Docker Compose does not replace a container after every change of the file. It keeps the secrets and configs that it
 // has copied into it, and a volume whose `name` has changed.
 import { posix } from "node:path";
-import { identityOf, type Project } from "@keelson/compose";
+import { nameVolume, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { DOCKER } from "./computer.ts";
 import type { Findings } from "./findings.ts";
@@ -58,8 +58,7 @@ export function checkVolumeNames({ project, docker, replicas }: Comparison, find
       if (item.peek("type")?.text !== "volume" || key === undefined || target === undefined) continue;
       const definition = project.root.peek("volumes")?.fields.get(key);
       if (definition === undefined) continue;
-      const { isExternal, name } = identityOf(definition);
-      const wanted = name ?? (isExternal ? key : `${container.project}_${key}`);
+      const wanted = nameVolume(container.project ?? project.name, key, definition);
       const mount = container.mounts.find((one) => one.target === posix.resolve("/", target));
       if (mount !== undefined && mount.name !== wanted)
         findings.refuse(

@@ -1,7 +1,7 @@
 // `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in
 // place.
 import { posix } from "node:path";
-import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
+import { nameOf, nameVolume, type Project, type ProjectOptions } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
@@ -33,6 +33,8 @@ interface Situation extends Omit<Comparison, "replicas"> {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
+  /** The volumes that the takeover has filled. */
+  readonly takenOver: readonly string[];
   /** Whether such an attempt has begun to destroy the services, so that their settings can no longer be compared. */
   readonly isRepeated: boolean;
 }
@@ -66,14 +68,15 @@ export async function returnToDocker(
     await finishReturn(context, site, project, { ...before, containers });
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
-    const situation = { context, options, site, project, docker, services, earlier, isRepeated, forgetData };
+    const takenOver = before?.paths ?? [];
+    const situation = { context, options, site, project, docker, services, earlier, takenOver, isRepeated, forgetData };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
       address: site.address,
       containers,
       copies: await planReturn(situation),
-      paths: before?.paths ?? [],
+      paths: takenOver,
       services: services.map(({ name }) => name),
       origin: before?.origin,
     };
@@ -148,7 +151,15 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
   return [...copies.values()];
 }
 
-/** Each volume of the services must be here, and must have a place under Docker. */
+/** Reports whether the takeover has copied data to a path, or the file names it as a volume. */
+function isOfProject({ site, project, takenOver }: Situation, path: string): boolean {
+  const isUsedInPlace = site.address === undefined && !isWithin(path, posix.dirname(VOLUME_DIRECTORY));
+  if (takenOver.includes(path)) return !isUsedInPlace;
+  const definitions = project.root.peek("volumes")?.fields ?? [];
+  return [...definitions].some(([key, node]) => path === `${VOLUME_DIRECTORY}/${nameVolume(project.name, key, node)}`);
+}
+
+/** Each volume of the project must be here, and must have a place under Docker. */
 function checkVolumes(
   situation: Situation,
   stored: readonly VolumeEntity[],
@@ -164,12 +175,13 @@ function checkVolumes(
   const isUsedInPlace = (path: string) => site.address === undefined && mounted.includes(path);
   const ofServices = services.flatMap((service) => service.volumes ?? []);
   const onlyElsewhere = shared.filter(({ path }) => !isHere(path));
-  for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
+  const ofDestroyed = stored.filter((volume) => volume.usedBy.length === 0 && isOfProject(situation, volume.path));
+  for (const { name, path, machine } of [...ofServices, ...ofDestroyed, ...onlyElsewhere])
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
     else if (!hasPlace(path) && !isUsedInPlace(path))
       findings.refuse(
-        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
+        `Docker has no place for ${name}. Run docker compose create with the current file and all of its profiles first. If that file no longer uses it, delete it with fleetctl volume rm`,
       );
   for (const unit of shared.flatMap(({ usedBy }) => usedBy))
     if (!services.some(({ name }) => unit.startsWith(`${name}@`)))

@@ -127,11 +127,18 @@ function boundPath({ project, service }: Output, node: Node, isReadOnly: boolean
 const PORTABLE_TYPES =
   /^(?:nfs4?|cifs|smb\w*|ceph|glusterfs|lustre|beegfs|gfs2|ocfs2|efs|davfs|virtiofs|9p|fuse(?:\..+)?|tmpfs|ramfs)$/;
 
+/** Returns the name of a volume that the top level of a file defines. */
+export function nameVolume(project: string, key: string, definition: Node): string {
+  const { name, isExternal } = identityOf(definition);
+  return name ?? (isExternal ? key : `${project}_${key}`);
+}
+
 function volumeOf(out: Output, node: Node, key: string): string | undefined {
   const definition = out.project.root.peek("volumes")?.fields.get(key);
   if (definition === undefined)
     return node.refuse(`names ${key}, which the volumes: at the top level must define; a directory begins with ./`);
-  const { isExternal, name = isExternal ? key : `${out.project.name}_${key}` } = identityOf(definition);
+  const { isExternal } = identityOf(definition);
+  const name = nameVolume(out.project.name, key, definition);
   const [type, device, options] = ["type", "device", "o"].map((option) => definition.get("driver_opts", option));
   const driver = definition.get("driver");
   definition.ignore("labels", "no program reads them here");
