@@ -317,6 +317,16 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await plan(container, ours);
   });
 
+  it("copies an absolute path from another server for its writer and its reader alike", async () => {
+    address = "old";
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web, volumes: ["${root}/new:/up"]}}`);
+    const writer = containerOf("web", { directory: "/srv/shop", mounts: [mountOf("/srv/shop/new", "/up")] });
+    expect(listOriginPaths(openProject(), [writer], true).paths).toEqual([{ source: "./new", path: `${root}/new` }]);
+    const mounts = [mountOf(`${root}/uploads`, "/up"), mountOf(`${root}/uploads`, "/read", { isWritable: false })];
+    const ours = [dataAt("/up", "new"), { target: "/read", kind: "machine", path: `${root}/new` } as const];
+    await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [{ to: `${root}/new` }] });
+  });
+
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };

@@ -91,13 +91,18 @@ export function matchData(
       found.push({ name, ofDocker: source, ofKeelson: path });
   }
   const distinct = [...new Map(found.map((pair) => [`${pair.ofKeelson}\0${pair.ofDocker}`, pair])).values()];
-  const isCovered = ({ mount: { source }, counterpart }: OtherMount) =>
-    counterpart?.kind !== "machine" && source !== undefined && found.some(({ ofDocker }) => isWithin(source, ofDocker));
+  const isCovered = (other: OtherMount) => found.some((pair) => covers(pair, other));
   return {
     pairs: leaveOutIncluded(distinct),
     others: others.filter((other) => !isCovered(other)),
     conflicts: [...Map.groupBy(distinct, ({ ofKeelson }) => ofKeelson).values()].filter(({ length }) => length > 1),
   };
+}
+
+/** A path of the machine has the data of a pair only if it is the same place in our side of that pair. */
+function covers({ ofDocker, ofKeelson }: Pair, { mount: { source }, counterpart }: OtherMount): boolean {
+  if (source === undefined || !isWithin(source, ofDocker)) return false;
+  return counterpart?.kind !== "machine" || counterpart.path === ofKeelson + source.slice(ofDocker.length);
 }
 
 function leaveOutIncluded(pairs: readonly Pair[]): Pair[] {

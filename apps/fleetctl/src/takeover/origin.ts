@@ -1,6 +1,7 @@
 // Says where the services will find the directories and files that Docker's containers have mounted.
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { locateCopy, nameOf, nameSource, type Origin, type Project } from "@keelson/compose";
+import { isWithin } from "@keelson/volumes/copy";
 import { digestFiles } from "../deploy/digest.ts";
 import { type DockerContainer, type DockerMount, isInDataRoot } from "./inventory.ts";
 import { isWritten } from "./matching.ts";
@@ -9,7 +10,7 @@ import type { Replica } from "./replicas.ts";
 
 /**
  * Returns all paths that Docker has mounted. On the same server they stay where they are. From another one, those are
- * copied that have writable parts, and the rest is used in the project's directory here.
+ * copied that have writable parts, and the rest is used in the project's directory here. An absolute path keeps its name.
  */
 export function listOriginPaths(
   project: Project,
@@ -22,15 +23,23 @@ export function listOriginPaths(
   for (const container of sorted.filter(({ isOneOff }) => !isOneOff))
     for (const path of listSources(container.mounts)) {
       const source = nameSource(container.directory ?? project.directory, path);
+      const here = resolve(project.directory, source);
       if (!isElsewhere) paths.set(source, path);
-      else if (isWritten(path, containers)) paths.set(source, locateCopy(project.name, source));
-      else paths.set(source, resolve(project.directory, source));
+      else if (!isWritten(path, containers) || isMountedAbsolutely(project, here)) paths.set(source, here);
+      else paths.set(source, locateCopy(project.name, source));
     }
   return {
     paths: [...paths].map(([source, path]) => ({ source, path })),
     keepsPorts: true,
     requires: isElsewhere ? "writable" : "all",
   };
+}
+
+/** Reports whether the file names a path in the project's directory in full, as `${PWD}/uploads` does. */
+function isMountedAbsolutely({ directory, services }: Project, path: string): boolean {
+  const mounts = services.values().flatMap((service) => service.peek("volumes")?.items ?? []);
+  const sources = mounts.map((mount) => mount.peek("source")?.text).filter((source) => source !== undefined);
+  return isWithin(path, resolve(directory)) && sources.some((source) => isAbsolute(source) && resolve(source) === path);
 }
 
 /** Returns the paths of Docker's computer behind some mounts, apart from Docker's own volumes. */
