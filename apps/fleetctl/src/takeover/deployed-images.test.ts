@@ -12,7 +12,7 @@ function explain(name: string, image: string, deployed = [image]): string | unde
     ...deployed.map((one) => ({ changes: changeTo(one) })),
     { cause: "rollback", changes: changeTo(image) },
   ];
-  return explainOtherImage({ name: "shop-web", project: "shop", image }, name, releases);
+  return explainOtherImage({ name: "shop-web", image }, name, releases);
 }
 
 it.for([
@@ -21,6 +21,8 @@ it.for([
   ["registry.example.com:5000/web:1", `registry.example.com:5000/web:1${OLD}`],
   [`nginx${OLD}`, `docker.io/library/nginx${OLD}`],
   ["shop-web", BUILT + OLD],
+  ["web", `fleet.internal/default/web:latest${OLD}`],
+  ["registry.example.com:5000/web:1", `fleet.internal/shop/registry.example.com-5000/web:1${OLD}`],
 ] as const)("accepts %s for %s", ([name, image]) => {
   expect(explain(name, image)).toBeUndefined();
 });
