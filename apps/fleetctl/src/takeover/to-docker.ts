@@ -166,7 +166,7 @@ function checkVolumes(
   pairs: readonly Pair[],
   findings: Findings,
 ): void {
-  const { site, docker, services, earlier } = situation;
+  const { site, docker, services, earlier, forgetData } = situation;
   const mounted = docker.containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
   const places = [...pairs.map(({ ofKeelson }) => ofKeelson), ...earlier.map(({ from, link }) => link ?? from)];
   const hasPlace = (path: string) => places.some((place) => isWithin(path, place));
@@ -175,13 +175,18 @@ function checkVolumes(
   const isUsedInPlace = (path: string) => site.address === undefined && mounted.includes(path);
   const ofServices = services.flatMap((service) => service.volumes ?? []);
   const onlyElsewhere = shared.filter(({ path }) => !isHere(path));
-  const ofDestroyed = stored.filter((volume) => volume.usedBy.length === 0 && isOfProject(situation, volume.path));
-  for (const { name, path, machine } of [...ofServices, ...ofDestroyed, ...onlyElsewhere])
+  const unused = stored.filter(({ path, usedBy }) => usedBy.length === 0 && isOfProject(situation, path));
+  for (const { name, path } of unused)
+    if (!hasPlace(path) && !forgetData.includes(name))
+      findings.refuse(
+        `Docker has no place for ${name}. Run docker compose create with the current file and all of its profiles first. To leave that data in the cluster, add --forget-data ${quoteShellWord(name)}`,
+      );
+  for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
     else if (!hasPlace(path) && !isUsedInPlace(path))
       findings.refuse(
-        `Docker has no place for ${name}. Run docker compose create with the current file and all of its profiles first. If that file no longer uses it, delete it with fleetctl volume rm`,
+        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
       );
   for (const unit of shared.flatMap(({ usedBy }) => usedBy))
     if (!services.some(({ name }) => unit.startsWith(`${name}@`)))
