@@ -73,7 +73,8 @@ export async function checkDeployed(
     if (list !== "") findings.refuse(`a deploy of the files here would change ${list}. ${remedy}`);
   } catch (error) {
     context.io.signal.throwIfAborted();
-    findings.refuse(`the files here cannot be compared with what is deployed: ${formatErrorChain(error)}. ${remedy}`);
+    const reasons = formatErrorChain(error).replaceAll("\n", "; ");
+    findings.refuse(`the files here cannot be compared with what is deployed: ${reasons}. ${remedy}`);
   }
 }
 
