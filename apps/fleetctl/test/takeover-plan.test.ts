@@ -131,10 +131,11 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, ours)).rejects.toThrow("share their files on the server");
   });
 
-  it("refuses a directory that is no longer the one that the container has", async () => {
+  it("refuses a directory or a file that is no longer the one that the container has", async () => {
     // This process stands for the container, since its /proc is a mount point.
     const mountAtProc = (source: string) => plan({ pid: process.pid, mounts: [mountOf(source, "/proc")] }, []);
     await expect(mountAtProc(`${root}/uploads`)).rejects.toThrow("was replaced after Docker had mounted it");
+    await expect(mountAtProc(`${root}/site.conf`)).rejects.toThrow("was replaced after Docker had mounted it");
     await expect(mountAtProc("/proc")).resolves.toMatchObject({ copies: [] });
   });
 

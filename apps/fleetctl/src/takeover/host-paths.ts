@@ -8,11 +8,11 @@ import { probe } from "./paths.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * Prints something if the process $1 has another directory at $2 than the server has at $3. A mount point that the
+ * Prints something if the process $1 has another directory or file at $2 than the server has at $3. A mount point that the
  * process's table lacks has a link in its path, which would be resolved wrongly from here.
  */
 const PRINT_IF_REPLACED = `cut -d ' ' -f 5 "/proc/$1/mountinfo" 2>/dev/null | grep -qxF -- "$2" || exit 0
-[ ! -d "$3" ] || [ ! -d "/proc/$1/root$2" ] || [ "/proc/$1/root$2" -ef "$3" ] || echo replaced`;
+[ ! -e "$3" ] || [ ! -e "/proc/$1/root$2" ] || [ "/proc/$1/root$2" -ef "$3" ] || echo replaced`;
 
 /** Prints the directories that the machine creates at each boot. */
 const LIST_CREATED = `systemd-tmpfiles --cat-config 2>/dev/null | awk '$1 ~ /^[dDvqQ]/ { print $2 }' | sed 's,^/var/run/,/run/,'
@@ -28,7 +28,7 @@ export async function checkHostPaths(situation: Situation, findings: Findings): 
       if (source === undefined || isVolume || !isWritable || forgetData.includes(source)) continue;
       if (pid !== undefined && (await site.docker.run(PRINT_IF_REPLACED, [String(pid), target, source])) !== "")
         findings.refuse(
-          `${source} was replaced after Docker had mounted it, so ${name} still uses the earlier directory. Put that one back. If you want the new one, restart the container first`,
+          `${source} was replaced after Docker had mounted it, so ${name} still uses the earlier one, and its changes would be lost. Put that one back, or save it with docker compose exec. If you want the new one, restart the container first`,
         );
       await checkCreatedAtBoot(situation, source, findings);
     }
