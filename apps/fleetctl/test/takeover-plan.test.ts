@@ -1,5 +1,5 @@
 // The plan of a takeover, on real directories. Docker's containers are made up.
-import { mkdir, mkdtempDisposable, realpath, symlink, utimes, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtempDisposable, realpath, symlink, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
@@ -326,6 +326,24 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const mounts = [mountOf(`${root}/uploads`, "/up"), mountOf(`${root}/uploads`, "/read", { isWritable: false })];
     const ours = [dataAt("/up", "new"), { target: "/read", kind: "machine", path: `${root}/new` } as const];
     await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [{ to: `${root}/new` }] });
+  });
+
+  it.for<[string, (directory: string) => Promise<void>]>([
+    ["the time of a large file", (directory) => utimes(`${directory}/users.db`, 2, 2)],
+    ["a link that only works in the container", (directory) => symlink("/conf/auth", `${directory}/enabled`)],
+    ["who may read a file", (directory) => chmod(`${directory}/users.db`, 0o600)],
+  ])("refuses a read-only directory on another server that differs in %s", async ([, change]) => {
+    address = "old";
+    for (const side of ["old", "new"]) {
+      await write(`${side}/users.db`, "x".repeat(400_000));
+      await chmod(`${root}/${side}/users.db`, 0o644);
+      await utimes(`${root}/${side}/users.db`, 1, 1);
+    }
+    const mounts = [mountOf(`${root}/old`, "/conf", { isWritable: false })];
+    const ours = [{ target: "/conf", kind: "machine", path: `${root}/new` } as const];
+    await plan({ mounts }, ours);
+    await change(`${root}/old`);
+    await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");
   });
 
   it("refuses a file that differs from the containers", async () => {

@@ -14,9 +14,18 @@ elif [ -n "$(ls -AU "$path" | head -c 1)" ]; then kind=directory; else kind='emp
 if mountpoint -q "$path"; then mount=1; fi
 printf '%s\\0' "$path" "$kind" "$mount"`;
 
-/** Files that are larger than $2 count by their sizes. */
-const CHECKSUM = `if [ -f "$1" ]; then sha256sum <"$1"; exit; fi
-{ if [ -d "$1" ]; then cd "$1"; find -L . -type f '(' -size "+$2" -printf '%s %p\\n' -o -exec sha256sum {} + ')'; fi; } | LC_ALL=C sort | sha256sum`;
+/**
+ * Prints a checksum of a file or a directory. Files that are larger than $2 count by their sizes and times. A link that
+ * leads nowhere may still work inside a container. With $3, the owners of private files count, too.
+ */
+const CHECKSUM = `owners() { [ -z "$1" ] || find -L "$2" ! -perm -o=r -printf '%U %G %m %P\\n'; }
+if [ -f "$1" ]; then sha256sum <"$1"; owners "$3" "$1"; exit; fi
+{
+  [ -d "$1" ] || exit 0
+  cd "$1"
+  find -L . -type f '(' -size "+$2" -printf '%s %Ts %p\\n' -o -exec sha256sum {} + ')' -o -type l -printf '%p -> %l\\n'
+  owners "$3" .
+} | LC_ALL=C sort | sha256sum`;
 
 /** Returns what a computer has at a path. @throws CommandError */
 export async function probe(computer: Computer, given: string): Promise<Probe> {
@@ -26,12 +35,20 @@ export async function probe(computer: Computer, given: string): Promise<Probe> {
 
 export const hasFiles = ({ kind }: Probe): boolean => kind === "file" || kind === "directory";
 
-/**
- * Reports whether a path of Docker's computer has the same names and contents as one of this machine.
- * @param isBulk whether it may be a whole disk, whose large files are compared only by their sizes
- * @throws CommandError
- */
-export async function hasSameFiles(docker: Computer, theirs: string, ours: string, isBulk: boolean): Promise<boolean> {
-  const limit = isBulk ? "256k" : "1024G";
-  return (await docker.run(CHECKSUM, [theirs, limit])) === (await THIS_MACHINE.run(CHECKSUM, [ours, limit]));
+export interface Likeness {
+  /** Whether a container mounts it as it is, and so needs the same owners. */
+  readonly isMounted?: boolean;
+  /** Whether it may be a whole disk, whose large files are not read. */
+  readonly isBulk?: boolean;
+}
+
+/** Reports whether a path of Docker's computer has the same files as one of this machine. @throws CommandError */
+export async function hasSameFiles(
+  docker: Computer,
+  theirs: string,
+  ours: string,
+  { isMounted, isBulk }: Likeness,
+): Promise<boolean> {
+  const options = [isBulk ? "256k" : "1024G", isMounted ? "owners" : ""];
+  return (await docker.run(CHECKSUM, [theirs, ...options])) === (await THIS_MACHINE.run(CHECKSUM, [ours, ...options]));
 }

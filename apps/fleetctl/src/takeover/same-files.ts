@@ -7,7 +7,7 @@ import { THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { isOnlyRead, listSuccessions, type Pair } from "./matching.ts";
-import { hasSameFiles, probe } from "./paths.ts";
+import { hasSameFiles, type Likeness, probe } from "./paths.ts";
 import type { Comparison } from "./situation.ts";
 
 /** Further paths that describe each server, and so differ between two of them. */
@@ -26,12 +26,12 @@ export async function checkSame(
   theirs: string,
   ours: string,
   findings: Findings,
-  isBulk = false,
+  likeness: Likeness = {},
 ) {
   if ((site.address === undefined && theirs === ours) || forgetData.includes(theirs)) return;
-  if (!(await hasSameFiles(site.docker, theirs, ours, isBulk)))
+  if (!(await hasSameFiles(site.docker, theirs, ours, likeness)))
     findings.refuse(
-      `Docker's ${theirs} on ${site.docker.name} differs from ${ours} here. Copy the current one over the other. If they are meant to differ, add --forget-data ${quoteShellWord(theirs)}`,
+      `Docker's ${theirs} on ${site.docker.name} differs from ${ours} here. Copy the current one over the other with rsync -a, which keeps owners, times and links. If they are meant to differ, add --forget-data ${quoteShellWord(theirs)}`,
     );
 }
 
@@ -48,7 +48,8 @@ export async function checkReadFiles(comparison: Comparison, pairs: readonly Pai
       const { kind, path } = counterpart;
       const isData = isWritable || carried.some(({ ofDocker }) => isWithin(source, ofDocker));
       if (isData && kind !== "sent") continue;
-      await checkSame(comparison, source, path ?? locateHere(project, container, source), findings, kind === "machine");
+      const likeness = { isMounted: kind !== "sent", isBulk: kind === "machine" };
+      await checkSame(comparison, source, path ?? locateHere(project, container, source), findings, likeness);
     }
 }
 
