@@ -206,7 +206,9 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inGallery(`PASSWORD=other ${TAKE_OVER.trim()}`)).rejects.toThrow(
       "/run/secrets/password in gallery-web-1 differs",
     );
-    await inGallery(`${TAKE_OVER}
+    await inGallery(`docker compose exec -T web sh -c 'chown 1 /etc/group; touch -t 202001010000 /www/index.html'`);
+    await expect(inGallery(TAKE_OVER)).rejects.toThrow("lost: /www/index.html. ");
+    await inGallery(`${TAKE_OVER.trim()} --forget-data gallery-web-1
       echo PASSWORD=new >.env; fleetctl deploy .
       echo 'FROM box' | docker build --label version=2 -t box:2 -; fleetctl image push box:2
       sed -i 's/image: box/image: box:2/' compose.yaml; fleetctl deploy .; fleetctl rollback gallery

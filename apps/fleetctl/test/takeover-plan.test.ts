@@ -28,6 +28,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   let changes: string;
   /** The contents of the daemon's settings. */
   let daemonJson: string;
+  /** The line of the container's root in its table of mounts. */
+  let rootMount: string;
   let address: string | undefined;
 
   beforeEach(async () => {
@@ -35,6 +37,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     root = await realpath(directory.path);
     changes = "";
     daemonJson = "";
+    rootMount = "";
     address = undefined;
     await write("compose.yaml", "name: shop\nservices:\n  web: {image: web, environment: {PASSWORD: $GIVEN}}\n");
     for (const path of ["uploads/photo", "site.conf", "docker/db/rows"]) await write(path, "data");
@@ -61,6 +64,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const run = docker.run.bind(docker);
     vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) => {
       if (script.includes("daemon.json")) return daemonJson;
+      if (script.includes('$5 == "/"')) return rootMount;
       return / diff /.test(script) ? changes : await run(script, ...rest);
     });
     return {
@@ -149,13 +153,17 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   });
 
   it("accepts directories, and files of the image whose owner has changed", async () => {
-    await utimes(join(root, "site.conf"), 1, 1);
-    await utimes(join(root, "uploads/photo"), 1, 1);
     // Seen from there, the test's files are not in /tmp.
     const base = `/usr/..${root}`;
+    for (const path of ["site.conf", "compose.yaml", "uploads/photo"]) await utimes(join(root, path), 1, 1);
+    await mkdir(`${root}/image/usr`, { recursive: true });
+    for (const [name, seconds] of Object.entries({ "site.conf": 1, "compose.yaml": 2 })) {
+      await write(`image${root}/${name}`, "data");
+      await utimes(`${root}/image${root}/${name}`, seconds, seconds);
+    }
+    rootMount = `1 0 0:1 / / rw - overlay overlay rw,lowerdir=${root}/empty:${root}/image,upperdir=/upper`;
     changes = `C ${base}/site.conf\nA ${base}/uploads/photo\nA ${base}/docker\nC ${base}/compose.yaml\n`;
-    const container = { pid: process.pid, createdAt: "2020-01-01T00:00:00.5Z" };
-    await expect(plan(container, [])).rejects.toThrow(`lost: ${base}/compose.yaml, ${base}/uploads/photo. `);
+    await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`lost: ${base}/compose.yaml, ${base}/uploads/photo. `);
   });
 
   it("lists all files outside of volumes, and finds those that appear after the plan", async () => {
@@ -176,13 +184,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       await write(`kept/shop-web@2/1-a/upper/${path}`, path === "www/photo" ? "data" : "");
       await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 4e9, 4e9);
     }
-    for (const path of ["www/of-image", "www/unpacked"]) {
+    for (const path of ["www/of-image", "www/unpacked", "www/overwritten"]) {
       await write(`kept/shop-web@2/1-a/upper/${path}`, "data");
       await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 1, 1);
     }
-    const listKnown = async () => new Set(["/www/of-image", "/www/photo"]);
-    const list = (service: string) => listLayerFiles(service, ["/etc/site.conf"], listKnown, `${root}/kept`);
-    expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/photo", "/www/unpacked"]);
+    const originals = new Map(Object.entries({ "/www/of-image": 1, "/www/overwritten": 2 }));
+    const list = (service: string) =>
+      listLayerFiles(service, ["/etc/site.conf"], async () => originals, `${root}/kept`);
+    expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/overwritten", "/www/photo", "/www/unpacked"]);
     expect(await list("shop")).toBeUndefined();
   });
 

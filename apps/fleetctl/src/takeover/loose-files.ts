@@ -13,18 +13,23 @@ const DISPOSABLE =
 /**
  * Prints the mode in hexadecimal, the time of the last write, and the name of each file that it reads from its input.
  */
-const DESCRIBE = `cd "/proc/$1/root" && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
+const DESCRIBE = `cd "$1" 2>/dev/null && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
 
 /**
- * Prints the type and the name of each change in the writable layers of a service, which outlast its replicas. A
- * character device marks a deletion. Files that were last written before the layer began get the type `o`.
+ * Prints the type, the time of the last write, and the name of each change in the writable layers of a service, which
+ * outlast its replicas. A character device marks a deletion.
  */
 const LIST_LAYERS = `for layer in "$1"@*/*/; do
   [ -d "$layer/upper" ] || continue
-  printf 'd /\\0'
-  find "$layer/upper" -ignore_readdir_race '(' -type c -o -type f,l -newermt "@$(stat -c %W "$layer")" ')' -printf '%y /%P\\0' \\
-    -o -type f,l -printf 'o /%P\\0'
+  printf 'd 0 /\\0'
+  find "$layer/upper" -ignore_readdir_race -type c,f,l -printf '%y %Ts /%P\\0'
 done`;
+
+/**
+ * The times of the last writes in seconds, by path. Many entrypoints run chown or chmod, which makes a file of the image
+ * a change. Such a file is harmless, and still has exactly the time that it has in the image.
+ */
+type Times = ReadonlyMap<string, number>;
 
 const isLoose = (path: string, targets: readonly string[]): boolean =>
   !isScratchPath(path) &&
@@ -42,28 +47,68 @@ export function explainLooseFiles(name: string, files: readonly string[], progra
  * Returns what a service's replicas on this machine have changed outside of their mounts, or undefined if none of them
  * has run here.
  * @param targets the mount points, for which the runtime creates empty files
- * @param listKnown returns the paths that Docker's container has
+ * @param readOriginals returns the files of the image
  */
 export async function listLayerFiles(
   service: string,
   targets: readonly string[],
-  listKnown: () => Promise<ReadonlySet<string>>,
+  readOriginals: () => Promise<Times>,
   directory = "/var/lib/rkt/pods/kept",
 ): Promise<string[] | undefined> {
   const output = await THIS_MACHINE.run(LIST_LAYERS, [`${directory}/${service}`]);
   if (output === "") return undefined;
-  const loose = output.split("\0").filter((line) => /^[cflo]/.test(line) && isLoose(line.slice(2), targets));
-  // An old file may be one of the image whose owner has changed. But programs such as tar and mv keep times, too.
-  const isOld = (line: string) => line.startsWith("o");
-  const known = loose.some(isOld) ? await listKnown() : new Set<string>();
-  const changes = loose.filter((line) => !isOld(line) || !known.has(line.slice(2)));
-  return [...new Set(changes.map((line) => formatChange(line.slice(2), line.startsWith("c"))))].toSorted();
+  const entries = Array.from(output.matchAll(/([cfl]) (-?\d+) (\/[^\0]*)\0/g), ([, type, seconds, path = "/"]) => ({
+    path,
+    seconds: Number(seconds),
+    isDeleted: type === "c",
+  }));
+  const loose = entries.filter(({ path }) => isLoose(path, targets));
+  if (loose.length === 0) return [];
+  const originals = await readOriginals();
+  const changes = loose.filter(({ path, seconds, isDeleted }) => isDeleted || originals.get(path) !== seconds);
+  return [...new Set(changes.map(({ path, isDeleted }) => formatChange(path, isDeleted)))].toSorted();
 }
 
-/** Returns the paths of all files in a container, which need not be running. */
-export async function listFiles(docker: Computer, { id }: DockerContainer): Promise<Set<string>> {
-  const output = await docker.run(`${DOCKER} export "$1" | tar -tf - --quoting-style=literal`, [id]);
-  return new Set(output.split("\n").map((name) => `/${name}`));
+/** Returns the files of a container, which need not be running. */
+export async function readTimes(docker: Computer, { id }: DockerContainer): Promise<Times> {
+  const list = "TZ=UTC LC_ALL=C tar -tvf - --full-time --numeric-owner --quoting-style=literal";
+  const output = await docker.run(`${DOCKER} export "$1" | ${list}`, [id]);
+  const lines = output.matchAll(/ (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)\S* +(.*?)(?: (?:->|link to) .*)?$/gm);
+  return new Map(lines.map(([, day, time, name]) => [`/${name}`, Date.parse(`${day}T${time}Z`) / 1_000]));
+}
+
+/** Returns those of some paths that exist below a directory. */
+async function describeFiles(docker: Computer, root: string, paths: readonly string[]) {
+  const input = paths.map((path) => `.${path}\0`).join("");
+  const output = input === "" ? "" : await docker.run(DESCRIBE, [root], { input });
+  return Array.from(output.matchAll(/(\S+) (\S+) \.([^\0]*)\0/g), ([, mode = "", seconds, path = "/"]) => ({
+    path,
+    seconds: Number(seconds),
+    isFileOrLink: /^[8a]/.test(mode),
+  }));
+}
+
+/** Returns some files of a running container's image. It finds them only if the container's root is an overlay. */
+async function readImageTimes(docker: Computer, pid: number, paths: readonly string[]): Promise<Times> {
+  const times = new Map<string, number>();
+  if (paths.length === 0) return times;
+  const mount = await docker.run(`awk '$5 == "/"' "/proc/$1/mountinfo" 2>/dev/null || :`, [String(pid)]);
+  const layers = Array.from(mount.matchAll(/,lowerdir\+?=([^,\s]+)/g), ([, list = ""]) => list.split(":")).flat();
+  // The topmost layer comes first.
+  for (const layer of layers)
+    for (const { path, seconds } of await describeFiles(docker, layer, paths)) times.getOrInsert(path, seconds);
+  return times;
+}
+
+/** Returns the paths that hold no data, and the files that are still those of the image. */
+async function findHarmless(docker: Computer, pid: number, paths: readonly string[], lines: ReadonlySet<string>) {
+  const present = await describeFiles(docker, `/proc/${pid}/root`, paths);
+  const changed = paths.filter((path) => lines.has(`C ${path}`));
+  const originals = await readImageTimes(docker, pid, changed);
+  const harmless = present.filter(
+    ({ path, seconds, isFileOrLink }) => !isFileOrLink || originals.get(path) === seconds,
+  );
+  return new Set(harmless.map(({ path }) => path));
 }
 
 /** Returns the lines of `docker diff`. */
@@ -78,7 +123,7 @@ export async function readChanges(docker: Computer, { id }: DockerContainer): Pr
  */
 export async function listLooseFiles(
   docker: Computer,
-  { mounts, pid, createdAt }: DockerContainer,
+  { mounts, pid }: DockerContainer,
   lines: ReadonlySet<string>,
   provided: readonly string[],
 ): Promise<string[]> {
@@ -89,15 +134,6 @@ export async function listLooseFiles(
     .filter((path, i) => sorted[i + 1]?.startsWith(path) !== true)
     .map((path) => path.slice(0, -1))
     .filter((path) => isLoose(path, targets));
-  const input = paths.map((path) => `.${path}\0`).join("");
-  const described = pid === undefined || input === "" ? "" : await docker.run(DESCRIBE, [String(pid)], { input });
-  const harmless = new Set<string>();
-  for (const entry of described.split("\0")) {
-    const [, mode = "", seconds, path = ""] = /^(\S+) (\S+) \.(.*)$/s.exec(entry) ?? [];
-    // Many entrypoints run chown or chmod, which leaves the image's content and its time as they were.
-    const isOfImage = lines.has(`C ${path}`) && 1_000 * (Number(seconds) + 1) <= Date.parse(createdAt);
-    const isFileOrLink = /^[8a]/.test(mode);
-    if (!isFileOrLink || isOfImage) harmless.add(path);
-  }
+  const harmless = pid === undefined ? new Set<string>() : await findHarmless(docker, pid, paths, lines);
   return paths.filter((path) => !harmless.has(path)).map((path) => formatChange(path, lines.has(`D ${path}`)));
 }

@@ -15,7 +15,7 @@ import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
 import { checkOwnHostNames } from "./identity.ts";
-import { explainLooseFiles, listFiles, listLayerFiles } from "./loose-files.ts";
+import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { hasRunSince, readRecord, type TakeoverRecord } from "./record.ts";
@@ -212,9 +212,8 @@ async function checkLayers(situation: Situation, findings: Findings): Promise<vo
   for (const { name, replicas, stopped, job } of services) {
     if (job !== undefined || forgetData.includes(name)) continue;
     const container = docker.containers.find((one) => serviceName(project.name, nameOf(one.service)) === name);
-    const listKnown = async () =>
-      container === undefined ? new Set<string>() : await listFiles(site.docker, container);
-    const files = await listLayerFiles(name, listTargets(situation, name), listKnown);
+    const readOriginals = async () => (container === undefined ? new Map() : await readTimes(site.docker, container));
+    const files = await listLayerFiles(name, listTargets(situation, name), readOriginals);
     const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
     // A stopped service that has no layer on this machine may have left one on another.
     const mayHaveRunElsewhere = files === undefined && stopped !== undefined && hasOtherMachines;
