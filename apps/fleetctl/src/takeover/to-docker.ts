@@ -17,6 +17,7 @@ import { finishReturn, handBack } from "./hand-back.ts";
 import { checkOwnHostNames } from "./identity.ts";
 import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
+import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { probe } from "./paths.ts";
 import { hasRunSince, readRecord, type TakeoverRecord } from "./record.ts";
 import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
@@ -137,6 +138,9 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     await checkProjectFiles(comparison, [...copies.values()], findings);
   }
   checkVolumeNames(comparison, findings);
+  checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
+  const leaving = [...copies.values()].map(({ from, link }) => link ?? from);
+  checkSharedPaths(services, units, leaving, situation.forgetData, findings);
   await checkShared(comparison, pairs, findings);
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)

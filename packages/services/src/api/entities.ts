@@ -259,6 +259,8 @@ export const ServiceEntity = z.object({
   access: list(AccessEntity).optional(),
   /** How it differs from its file, because a revert, a rollback or a restore has kept a restriction. Missing in 0.6.0. */
   amendments: texts.optional(),
+  /** The names of its networks. Missing in 0.6.0. */
+  networks: texts.optional(),
   /** The ids of the advice that a deploy need not repeat. Missing in 0.6.0. */
   givenAdvice: texts.optional(),
   certificates: list(CertificateEntity),

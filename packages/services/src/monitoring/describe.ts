@@ -3,7 +3,7 @@ import type { HostRule } from "@keelson/proxy/core";
 import type { Parts } from "@keelson/service-records";
 import { explainUnreadable, type ServiceView } from "@keelson/service-records/core";
 import type { HistoryEntry, ServiceRecord } from "@keelson/service-records/schemas";
-import { replicaUnit, SURGE, specsOf } from "@keelson/service-records/schemas";
+import { listNetworks, replicaUnit, SURGE, specsOf } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import type { JobEntity, ServiceEntity } from "../api/entities.ts";
 import { listVolumesOn } from "../backups/core/usage.ts";
@@ -110,6 +110,7 @@ export function createDescriber(
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       access: hasHosts ? listAccess(rules, [name]) : undefined,
       amendments: describeNotes(record, all, rules),
+      networks: listNetworks(wanted).map((network) => network.name),
       givenAdvice: phase === "destroying" ? undefined : record.givenAdvice,
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
