@@ -23,7 +23,6 @@ export const qualifyHostName = ({ Hostname, Domainname }: Process): string | und
 export interface InspectedContainer {
   readonly Id: string;
   readonly Name: string;
-  readonly Created: string;
   readonly HostsPath: string;
   readonly Image: string;
   readonly Config: Process & { readonly Image: string; readonly Hostname: string };

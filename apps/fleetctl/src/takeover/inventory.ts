@@ -61,7 +61,6 @@ export interface DockerContainer {
   readonly hostName: string;
   /** Where Docker's computer keeps its /etc/hosts. Empty until it has run. */
   readonly hostsFile: string;
-  readonly createdAt: string;
   /** Changes with each start. */
   readonly startedAt: string;
   readonly mounts: readonly DockerMount[];
@@ -173,7 +172,6 @@ function describeContainer(
     exitCode: found.State.ExitCode,
     hostName: found.Config.Hostname,
     hostsFile: found.HostsPath,
-    createdAt: found.Created,
     startedAt: found.State.StartedAt,
     ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
     networks: joined.filter((name) => name !== "bridge"),

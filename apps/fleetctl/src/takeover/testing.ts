@@ -30,7 +30,6 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   exitCode: 0,
   hostName: service,
   hostsFile: "",
-  createdAt: "2027-01-01T09:00:00Z",
   startedAt: "2027-01-01T10:00:00Z",
   mounts: [],
   ports: [],
