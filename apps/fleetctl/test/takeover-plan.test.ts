@@ -8,6 +8,7 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { checkReturningGuards } from "../src/takeover/access.ts";
 import { Computer } from "../src/takeover/computer.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
+import { listClosedPorts, listRetargetedPorts } from "../src/takeover/file-ports.ts";
 import { Findings } from "../src/takeover/findings.ts";
 import { checkOwnHostNames } from "../src/takeover/identity.ts";
 import type { Process } from "../src/takeover/inspected.ts";
@@ -16,7 +17,7 @@ import { listLayerFiles } from "../src/takeover/loose-files.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
-import { listChanges, listRetargetedPorts } from "../src/takeover/settings.ts";
+import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
 import { checkVolumeNames } from "../src/takeover/stale-containers.ts";
@@ -283,13 +284,17 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toEqual([expect.stringContaining("AllowIP would no longer protect web")]);
   });
 
-  it("finds the ports that the file leads to another target", async () => {
-    await write("compose.yaml", 'services: {web: {image: web, ports: ["80:81", "53:53/udp", "90-91:70-71"]}}');
+  it("finds the ports that the file leads to another target, or has closed", async () => {
+    await write(
+      "compose.yaml",
+      'services: {web: {image: web, ports: ["80:81", "53:53/udp", "90-91:70-71", "127.0.0.1:22:22"]}}',
+    );
     const service = openProject().services.get("web");
     assert(service !== undefined, "the file has that service");
     const portOf = (port: number, target: number) => ({ address: "0.0.0.0", port, target, protocol: "tcp" });
-    const ports = [portOf(80, 80), portOf(53, 54), portOf(90, 71), portOf(91, 71)];
+    const ports = [portOf(80, 80), portOf(53, 54), portOf(90, 71), portOf(91, 71), portOf(22, 22)];
     expect(listRetargetedPorts(service, ports)).toEqual([80, 90]);
+    expect(listClosedPorts(service, ports)).toEqual([53, 22]);
   });
 
   it("leaves it to Docker Compose to stop a container with a pre_stop hook", async () => {

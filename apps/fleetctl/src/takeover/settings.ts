@@ -2,14 +2,13 @@
 import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import type { Project } from "@keelson/compose";
+import { listRetargetedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
 import { type Process, qualifyHostName } from "./inspected.ts";
-import type { DockerContainer, DockerPort } from "./inventory.ts";
+import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
 import type { Comparison } from "./situation.ts";
-
-const PORT_MAX = 65_535;
 
 export async function checkSettings(
   { site, project, docker, replicas }: Comparison,
@@ -75,22 +74,6 @@ function listChangedRoutes(service: Service, present: Process, image: Process): 
 function listDifferentKeys(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): string[] {
   const keys = new Set([...a.keys(), ...b.keys()]);
   return [...keys].filter((key) => a.get(key) !== b.get(key));
-}
-
-/** Returns the published ports that the file leads to another port of the container. */
-export function listRetargetedPorts(service: Service, ports: readonly DockerPort[]): number[] {
-  const wanted = new Map<string, number[]>();
-  for (const item of service.peek("ports")?.items ?? []) {
-    const protocol = item.peek("protocol")?.text ?? "tcp";
-    const published = Number.parseInt(String(item.peek("published")?.text), 10);
-    const [first = 0, last = first] = String(item.peek("target")?.text).split("-").map(Number);
-    for (let target = first; target <= Math.min(last, PORT_MAX); target++)
-      wanted.getOrInsert(`${published + target - first}/${protocol}`, []).push(target);
-  }
-  const retargeted = new Set<number>();
-  for (const { port, protocol, target } of ports)
-    if (port !== undefined && wanted.get(`${port}/${protocol}`)?.includes(target) === false) retargeted.add(port);
-  return [...retargeted];
 }
 
 function listChangedVariables(service: Service, present: Process, image: Process): string[] {

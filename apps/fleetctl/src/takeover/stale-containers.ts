@@ -4,6 +4,7 @@ import { posix } from "node:path";
 import { nameVolume, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { DOCKER } from "./computer.ts";
+import { listClosedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
@@ -65,4 +66,16 @@ export function checkVolumeNames({ project, docker, replicas }: Comparison, find
           `${container.name} mounts ${mount.name} at ${mount.target}, but the file names ${wanted}. Run docker compose create --force-recreate`,
         );
     }
+}
+
+/** Refuses a container that would open a port again. Docker's computer may have an older `.env` or included file. */
+export function checkClosedPorts({ project, docker }: Comparison, findings: Findings): void {
+  for (const { name, service, ports, isOneOff } of docker.containers) {
+    const definition = project.services.get(service);
+    if (definition === undefined || isOneOff) continue;
+    for (const port of listClosedPorts(definition, ports))
+      findings.refuse(
+        `${name} would open port ${port} to other hosts, but the files here do not. Copy them to Docker's directory, and run docker compose create --force-recreate`,
+      );
+  }
 }

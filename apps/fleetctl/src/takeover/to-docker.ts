@@ -24,7 +24,7 @@ import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import { lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Comparison } from "./situation.ts";
-import { checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
+import { checkClosedPorts, checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
 import type { Copy } from "./transfer.ts";
 
 interface Situation extends Omit<Comparison, "replicas"> {
@@ -138,6 +138,7 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     await checkProjectFiles(comparison, [...copies.values()], findings);
   }
   checkVolumeNames(comparison, findings);
+  checkClosedPorts(comparison, findings);
   checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
   const leaving = [...copies.values()].map(({ from, link }) => link ?? from);
   checkSharedPaths(services, units, leaving, situation.forgetData, findings);
