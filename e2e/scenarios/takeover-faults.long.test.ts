@@ -212,7 +212,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       echo PASSWORD=new >.env; fleetctl deploy .
       echo 'FROM box' | docker build --label version=2 -t box:2 -; fleetctl image push box:2
       sed -i 's/image: box/image: box:2/' compose.yaml; fleetctl deploy .; fleetctl rollback gallery
-      fleetctl exec gallery-web -- sh -c 'chown 1 /www/index.html; touch -t 202001010000 /www/photo'`);
+      fleetctl exec gallery-web -- sh -c 'chown 1 /etc/group; touch -t 202001010000 /www/photo'`);
     await expect(inGallery("fleetctl destroy --to-docker .")).rejects.toThrow(
       /lost: \/www\/photo\. .*the files here name box:2.*\/run\/secrets\/password in gallery-web-1 differs/s,
     );
