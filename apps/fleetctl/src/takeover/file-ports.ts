@@ -1,9 +1,7 @@
 // Compares the ports of a container with those in the Compose file. These functions are pure.
-import type { Project } from "@keelson/compose";
 import type { DockerPort } from "./inventory.ts";
 import { isLoopback } from "./ports.ts";
-
-type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
+import type { Service } from "./situation.ts";
 
 /** Returns the entries of `ports` that publish the same port of the machine, each with its target for that port. */
 function findEntries(service: Service, { port, protocol }: DockerPort) {

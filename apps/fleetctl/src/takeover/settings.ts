@@ -8,7 +8,7 @@ import { type Process, qualifyHostName } from "./inspected.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { inspectImage } from "./running-images.ts";
-import type { Comparison } from "./situation.ts";
+import type { Comparison, Service } from "./situation.ts";
 
 export async function checkSettings(
   { site, project, docker, replicas }: Comparison,
@@ -43,8 +43,6 @@ function readVariables({ Env }: Process): Map<string, string> {
   const assignments = (Env ?? []).filter((text) => text.includes("="));
   return new Map(assignments.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)]));
 }
-
-type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
 
 /** Returns the names of the settings in which a container differs from what its image and its service give. */
 export function listChanges(service: Service, present: Process, image: Process): string[] {

@@ -3,6 +3,9 @@ import type { VolumeEntity } from "@keelson/services/client";
 import type { NewReplica, Replica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
 
+/** A service in the Compose file. */
+export type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
+
 /** The two sides of a project. The checks that apply in both directions need only this. */
 export interface Comparison {
   readonly site: Site;

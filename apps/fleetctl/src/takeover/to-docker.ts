@@ -34,10 +34,10 @@ interface Situation extends Omit<Comparison, "replicas"> {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
-  /** The volumes that the takeover has filled. */
-  readonly takenOver: readonly string[];
   /** Whether such an attempt has begun to destroy the services, so that their settings can no longer be compared. */
   readonly isRepeated: boolean;
+  /** The volumes that the takeover has filled. */
+  readonly takenOver: readonly string[];
 }
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
@@ -129,31 +129,37 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
     copies.set(copy.from, copy);
     await checkLinks(comparison, pair, findings);
   }
+  const planned = [...copies.values()];
   if (!situation.isRepeated) {
     await checkDeployed(context, situation.options, comparison, services, findings);
     checkReturningGuards(comparison, findings);
     await checkSettings(comparison, findings);
     await checkInlineFiles(comparison, findings);
     await checkReadFiles(comparison, pairs, findings);
-    await checkProjectFiles(comparison, [...copies.values()], findings);
+    await checkProjectFiles(comparison, planned, findings);
   }
   checkVolumeNames(comparison, findings);
   checkClosedPorts(comparison, findings);
   checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
-  const leaving = [...copies.values()].map(({ from, link }) => link ?? from);
+  const leaving = planned.map(({ from, link }) => link ?? from);
   checkSharedPaths(services, units, leaving, situation.forgetData, findings);
   await checkShared(comparison, pairs, findings);
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")
       findings.refuse(`${name} is no longer at ${from}. Bring it back to this machine (see: fleetctl volume list)`);
-  for (const [to, sources] of Map.groupBy(copies.values(), (copy) => copy.to))
+  checkDestinations(planned, findings);
+  findings.check();
+  return planned;
+}
+
+/** One copy would replace another that goes to the same place. */
+function checkDestinations(copies: readonly Copy[], findings: Findings): void {
+  for (const [to, sources] of Map.groupBy(copies, (copy) => copy.to))
     if (sources.length > 1)
       findings.refuse(
         `${sources.map(({ from }) => from).join(" and ")} would both be copied to ${to}. Run docker compose create --force-recreate`,
       );
-  findings.check();
-  return [...copies.values()];
 }
 
 /** Reports whether the takeover has copied data to a path, or the file names it as a volume. */
