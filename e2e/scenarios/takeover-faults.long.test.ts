@@ -210,11 +210,11 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inGallery(TAKE_OVER)).rejects.toThrow("lost: /www/index.html. ");
     await inGallery(`${TAKE_OVER.trim()} --forget-data gallery-web-1
       echo PASSWORD=new >.env; fleetctl deploy .
-      echo 'FROM box' | docker build --label version=2 -t box:2 -; fleetctl image push box:2
+      printf 'FROM box\\nENV VERSION=2' | docker build -t box:2 -; fleetctl image push box:2
       sed -i 's/image: box/image: box:2/' compose.yaml; fleetctl deploy .; fleetctl rollback gallery
       fleetctl exec gallery-web -- sh -c 'chown 1 /etc/group; touch -t 202001010000 /www/photo'`);
     await expect(inGallery("fleetctl destroy --to-docker .")).rejects.toThrow(
-      /lost: \/www\/photo\. .*the files here name box:2.*\/run\/secrets\/password in gallery-web-1 differs/s,
+      /lost: \/www\/photo\. .*Docker's box:2 is not that image.*\/run\/secrets\/password in gallery-web-1 differs/s,
     );
     await inGallery(`sed -i 's/image: box:2/image: box/' compose.yaml
       fleetctl exec gallery-web -- mv /www/photo /data\n${GO_BACK}`);
@@ -223,12 +223,14 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     );
   });
 
-  it("does not go back without the data of a destroyed service", async () => {
+  it("does not go back without the data and the image of a destroyed service", async () => {
     const inGallery = (script: string) => servers.on("m1", `cd gallery\n${script}`);
     await inGallery(`${TAKE_OVER}
       fleetctl exec gallery-web -- touch /data/later; docker compose down; fleetctl destroy .`);
     await expect(inGallery("fleetctl destroy --to-docker .")).rejects.toThrow("Docker has no place for gallery_data");
-    await inGallery(GO_BACK);
+    await inGallery("docker tag box box:1; docker tag box:2 box");
+    await expect(inGallery(GO_BACK)).rejects.toThrow("Docker's box is not that image");
+    await inGallery(`docker tag box:1 box\n${GO_BACK}`);
     expect(await inGallery("docker compose exec -T web ls /data")).toBe("later\nphoto\n");
   });
 

@@ -1,6 +1,6 @@
 export { type ReadOptions, readDefinitions } from "./definitions.ts";
 export type { DeployHost } from "./host.ts";
-export { describeInspected, type InspectedImage } from "./image-inspected.ts";
+export { describeInspected, type InspectedImage, isSameImage } from "./image-inspected.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export type { FirstContent, Uploads } from "./large-files.ts";
 export {

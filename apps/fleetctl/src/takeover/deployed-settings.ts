@@ -10,41 +10,36 @@ import { formatErrorChain } from "@keelson/types";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { readOrigin } from "../deploy/origin.ts";
 import type { Context } from "../io.ts";
-import { explainOtherImage } from "./deployed-images.ts";
 import type { Findings } from "./findings.ts";
 import { checkSame, locateHere } from "./same-files.ts";
 import type { Comparison } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
-/** Returns what a deploy of the files would change in some services, and how their images differ. */
+/** Returns what a deploy of the files would change in some services, apart from their images. */
 async function tryDeploy(context: Context, options: ProjectOptions, project: Project, own: readonly ServiceEntity[]) {
   const { io, env, client, services } = context;
   const host = { ...io, warn: () => {} };
   const find = (key: string) => own.find(({ name }) => name === serviceName(project.name, nameOf(key)));
   const targets = [...project.services.keys()].filter((key) => find(key) !== undefined);
-  if (targets.length === 0) return { changes: [], otherImages: [] };
+  if (targets.length === 0) return [];
   const deployed = readProject(host, env, { ...options, targets, skipsDockerTools: true });
   const existing = await services.services();
   const origin = await readOrigin(context, deployed, existing, true);
   const specs = await readComposeSpecs(deployed, () => client.machines(), existing, await client.features(), origin);
-  const releases = (await services.releases(project.name)) ?? [];
-  const otherImages: string[] = [];
   const { definitions } = await readDefinitions(host, [], {
     existing,
     composeSpecs: specs.filter(({ stem }) => find(stem) !== undefined),
     image: undefined,
     isResolving: false,
-    findRunning: async (key, name) => {
+    findRunning: async (key) => {
       const service = find(key);
       const image = service?.image;
       if (service === undefined || image === undefined) return undefined;
-      const difference = explainOtherImage({ ...service, image }, name, releases);
-      if (difference !== undefined) otherImages.push(difference);
       return { image, imageConfig: service.history.findLast((one) => one.image === image)?.imageConfig };
     },
   });
   const { changes } = await services.deploy({ services: definitions, isDryRun: true });
-  return { changes, otherImages };
+  return changes;
 }
 
 /** Reports whether a change is more than the start of a stopped service. */
@@ -67,8 +62,7 @@ export async function checkDeployed(
   const isStopped = (service: string) => services.some(({ name, stopped }) => name === service && stopped);
   try {
     const planned = await tryDeploy(context, options, project, services);
-    for (const difference of planned.otherImages) findings.refuse(`${difference}. ${remedy}`);
-    const changes = planned.changes.filter((change) => isDifferent(change, isStopped(change.name)));
+    const changes = planned.filter((change) => isDifferent(change, isStopped(change.name)));
     const list = changes.map(({ name, cause }) => `${name} (${cause})`).join(", ");
     if (list !== "") findings.refuse(`a deploy of the files here would change ${list}. ${remedy}`);
   } catch (error) {

@@ -10,6 +10,7 @@ import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
 import { checkReturningGuards, checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
+import { checkImages, readDeployedImages } from "./deployed-images.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
@@ -90,11 +91,8 @@ export async function returnToDocker(
   return 0;
 }
 
-/** Warns of the services that `docker compose up` would run differently from the cluster. */
+/** Warns of the stopped services, which `docker compose up` would start. */
 function warnBeforeComposeUp({ io }: Context, services: readonly ServiceEntity[]): void {
-  const updated = services.filter(({ history, image }) => history?.some((one) => one.image !== image));
-  for (const { name } of updated)
-    io.err(`WARNING: ${name} has changed its image. Pull or build it first, so that Docker starts no older one`);
   const isAllStopped = services.every(({ stopped }) => stopped !== undefined);
   if (isAllStopped) return;
   for (const { name } of services.filter(({ stopped }) => stopped))
@@ -132,6 +130,7 @@ async function planReturn(situation: Situation): Promise<Copy[]> {
   const planned = [...copies.values()];
   if (!situation.isRepeated) {
     await checkDeployed(context, situation.options, comparison, services, findings);
+    await checkImages(comparison, await readDeployedImages(context, project.name, services), findings);
     checkReturningGuards(comparison, findings);
     await checkSettings(comparison, findings);
     await checkInlineFiles(comparison, findings);
