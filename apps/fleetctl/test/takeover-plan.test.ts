@@ -325,9 +325,10 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const container = { hostName: process.Hostname, process, mounts: [mountOf(`${root}/uploads`, "/data")] };
     const ours = [dataAt("/data", "uploads")];
     await write("compose.yaml", `name: shop\nservices: {web: {image: web, ${keys}}}`);
-    await plan(container, ours);
+    const before = { ...container, usesHostNetwork: keys === "network_mode: host" };
+    await plan(before, ours);
     await write(`uploads/rabbit@${name}/queue`, "data");
-    await expect(plan(container, ours)).rejects.toThrow(`hostname: "${name}"`);
+    await expect(plan(before, ours)).rejects.toThrow(`hostname: "${name}"`);
     await write("compose.yaml", `name: shop\nservices: {web: {image: web, hostname: ${name}}}`);
     await plan(container, ours);
   });
@@ -361,6 +362,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   });
 
   it("refuses a file that differs from the containers", async () => {
+    await expect(plan({ usesHostNetwork: true }, [])).rejects.toThrow("in its network mode");
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");
     const docker = { containers: [containerOf("other")], others: [], volumes: new Map() };
     expect(() => requireContainers({} as Site, openProject(), docker)).toThrow("no container of the service web");

@@ -66,6 +66,7 @@ export interface DockerContainer {
   readonly mounts: readonly DockerMount[];
   /** The ports that it has, or that it gets when it starts. */
   readonly ports: readonly DockerPort[];
+  readonly usesHostNetwork: boolean;
   /** The networks in which it finds other containers by name. */
   readonly networks: readonly string[];
   /** All networks that give it an address. */
@@ -174,6 +175,7 @@ function describeContainer(
     hostsFile: found.HostsPath,
     startedAt: found.State.StartedAt,
     ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
+    usesHostNetwork: "host" in (found.NetworkSettings.Networks ?? {}),
     networks: joined.filter((name) => name !== "bridge"),
     attachments,
     mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => ({

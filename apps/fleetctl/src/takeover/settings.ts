@@ -18,11 +18,12 @@ export async function checkSettings(
     const { name, process, imageId } = container;
     for (const file of listUnreadFiles(project, container, site.address !== undefined))
       findings.refuse(`Docker has started ${name} with ${file}, which this command does not read. Name that file, too`);
-    if (process.Env === undefined) continue;
-    const image = (await inspectImage(site.docker, imageId))?.Config;
+    const image = process.Env === undefined ? undefined : (await inspectImage(site.docker, imageId))?.Config;
     const service = project.services.get(container.service);
     if (service === undefined) continue;
     const changed = listRetargetedPorts(service, container.ports).map((port) => `the target of port ${port}`);
+    const wantsHostNetwork = service.peek("network_mode")?.text === "host";
+    if (wantsHostNetwork !== container.usesHostNetwork) changed.push("its network mode");
     if (image !== undefined) changed.push(...listChanges(service, process, image ?? {}));
     if (changed.length > 0)
       findings.refuse(

@@ -33,6 +33,7 @@ export const containerOf = (service: string, more: Partial<DockerContainer> = {}
   startedAt: "2027-01-01T10:00:00Z",
   mounts: [],
   ports: [],
+  usesHostNetwork: false,
   networks: [],
   attachments: [],
   ...more,
