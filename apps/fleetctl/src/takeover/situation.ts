@@ -1,7 +1,9 @@
-import type { Project } from "@keelson/compose";
-import type { VolumeEntity } from "@keelson/services/client";
+import type { Project, ProjectOptions } from "@keelson/compose";
+import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
+import type { Context } from "../io.ts";
 import type { NewReplica, Replica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
+import type { Copy } from "./transfer.ts";
 
 /** A service in the Compose file. */
 export type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
@@ -21,4 +23,18 @@ export interface Situation extends Comparison {
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
   readonly skipsBackup?: boolean;
+}
+
+/** Everything from which the way back is planned. */
+export interface Return extends Omit<Comparison, "replicas"> {
+  readonly context: Context;
+  /** The options with which the project was read. */
+  readonly options: ProjectOptions;
+  readonly services: readonly ServiceEntity[];
+  /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
+  readonly earlier: readonly Copy[];
+  /** Whether such an attempt has begun to destroy the services, so that their settings can no longer be compared. */
+  readonly isRepeated: boolean;
+  /** The volumes that the takeover has filled. */
+  readonly takenOver: readonly string[];
 }

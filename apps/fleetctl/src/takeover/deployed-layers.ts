@@ -1,0 +1,41 @@
+// Finds what the services have changed outside of their volumes, which the way back would lose.
+import { posix } from "node:path";
+import { nameOf } from "@keelson/compose";
+import { serviceName } from "@keelson/services/definition";
+import { quoteShellWord } from "@keelson/types";
+import type { Findings } from "./findings.ts";
+import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
+import type { Return } from "./situation.ts";
+
+/** Returns the paths at which a service gets volumes, secrets and configs. */
+function listTargets({ project, docker }: Return, name: string): string[] {
+  const isOwn = (key: string) => serviceName(project.name, nameOf(key)) === name;
+  const [, service] = project.services.entries().find(([key]) => isOwn(key)) ?? [];
+  const items = ["volumes", "secrets", "configs"].flatMap((key) => service?.peek(key)?.items ?? []);
+  const mounts = docker.containers.filter((one) => isOwn(one.service)).flatMap((one) => one.mounts);
+  const declared = items
+    .map((item) => (item.peek("target") ?? item.peek("source"))?.text)
+    .filter((path) => path !== undefined);
+  return [...declared.map((path) => posix.join("/", path)), ...mounts.map(({ target }) => target)];
+}
+
+/** Destroying a service deletes what its containers have changed outside of their volumes, even if it is stopped. */
+export async function checkLayers(situation: Return, findings: Findings): Promise<void> {
+  const { context, site, project, docker, services, forgetData } = situation;
+  const hasOtherMachines = (await context.client.machines()).length > 1;
+  for (const { name, replicas, stopped, job } of services) {
+    if (job !== undefined || forgetData.includes(name)) continue;
+    const container = docker.containers.find((one) => serviceName(project.name, nameOf(one.service)) === name);
+    const readOriginals = async () => (container === undefined ? new Map() : await readTimes(site.docker, container));
+    const files = await listLayerFiles(name, listTargets(situation, name), readOriginals);
+    const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
+    // A stopped service that has no layer on this machine may have left one on another.
+    const mayHaveRunElsewhere = files === undefined && stopped !== undefined && hasOtherMachines;
+    if (files !== undefined && files.length > 0)
+      findings.refuse(explainLooseFiles(name, files, "fleetctl cp while the service runs"));
+    else if (isElsewhere || mayHaveRunElsewhere)
+      findings.refuse(
+        `${name} may have changed files outside of its volumes on another machine, where this command cannot look. If it keeps no data there, add --forget-data ${quoteShellWord(name)}`,
+      );
+  }
+}

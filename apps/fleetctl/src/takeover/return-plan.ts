@@ -1,0 +1,147 @@
+// Decides what the way back copies to Docker, and refuses what would lose data or change access. It changes nothing.
+import { posix } from "node:path";
+import { nameVolume } from "@keelson/compose";
+import type { VolumeEntity } from "@keelson/services/client";
+import { quoteShellWord } from "@keelson/types";
+import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { checkReturningGuards, checkReturningPorts } from "./access.ts";
+import { THIS_MACHINE } from "./computer.ts";
+import { checkImages, readDeployedImages } from "./deployed-images.ts";
+import { checkLayers } from "./deployed-layers.ts";
+import { listDeployedReplicas } from "./deployed-replicas.ts";
+import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
+import { Findings } from "./findings.ts";
+import { checkOwnHostNames } from "./identity.ts";
+import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
+import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
+import { probe } from "./paths.ts";
+import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
+import { checkSettings } from "./settings.ts";
+import { type Site } from "./site.ts";
+import type { Return } from "./situation.ts";
+import { checkClosedPorts, checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
+import type { Copy } from "./transfer.ts";
+
+/** @throws CommandError with all problems */
+export async function planReturn(situation: Return): Promise<Copy[]> {
+  const { context, site, project, docker, services, earlier } = situation;
+  const findings = new Findings();
+  const { volumes } = await context.services.call("listVolumes", {});
+  const stored = volumes.filter(({ state }) => state !== "removed");
+  const units = await context.client.units();
+  const replicas = listDeployedReplicas(project, services, units, docker.containers, stored);
+  const { pairs } = matchData(replicas, docker.containers, docker.volumes);
+  const running = docker.containers.find(({ isRunning }) => isRunning);
+  if (running !== undefined)
+    findings.refuse(`Docker is running ${running.name}, whose data would be replaced. Stop the project there first`);
+  for (const { name } of listWriters(docker.others, pairs))
+    findings.refuse(`${name} can write to the same data. Stop that container first`);
+  checkVolumes(situation, stored, pairs, findings);
+  await checkLayers(situation, findings);
+  // docker compose up does not start the containers of services that have left the file.
+  const containers = docker.containers.filter(({ service }) => project.services.has(service));
+  const comparison = { ...situation, docker: { ...docker, containers }, replicas };
+  await checkReturningPorts(site, docker.containers, units, findings);
+  const copies = new Map(earlier.map((copy) => [copy.from, copy]));
+  for (const pair of pairs) {
+    if (site.address !== undefined && isOnlyRead(pair, docker.containers)) continue;
+    const copy = await planCopy(site, pair, findings);
+    if (copy === undefined) continue;
+    copies.set(copy.from, copy);
+    await checkLinks(comparison, pair, findings);
+  }
+  const planned = [...copies.values()];
+  if (!situation.isRepeated) {
+    await checkDeployed(context, situation.options, comparison, services, findings);
+    await checkImages(comparison, await readDeployedImages(context, project.name, services), findings);
+    checkReturningGuards(comparison, findings);
+    await checkSettings(comparison, findings);
+    await checkInlineFiles(comparison, findings);
+    await checkReadFiles(comparison, pairs, findings);
+    await checkProjectFiles(comparison, planned, findings);
+  }
+  checkVolumeNames(comparison, findings);
+  checkClosedPorts(comparison, findings);
+  checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
+  const leaving = planned.map(({ from, link }) => link ?? from);
+  checkSharedPaths(services, units, leaving, situation.forgetData, findings);
+  await checkShared(comparison, pairs, findings);
+  await checkOwnHostNames(comparison, findings);
+  for (const { name, from } of earlier)
+    if ((await probe(THIS_MACHINE, from)).kind === "missing")
+      findings.refuse(`${name} is no longer at ${from}. Bring it back to this machine (see: fleetctl volume list)`);
+  checkDestinations(planned, findings);
+  findings.check();
+  return planned;
+}
+
+/** One copy would replace another that goes to the same place. */
+function checkDestinations(copies: readonly Copy[], findings: Findings): void {
+  for (const [to, sources] of Map.groupBy(copies, (copy) => copy.to))
+    if (sources.length > 1)
+      findings.refuse(
+        `${sources.map(({ from }) => from).join(" and ")} would both be copied to ${to}. Run docker compose create --force-recreate`,
+      );
+}
+
+/** Reports whether the takeover has copied data to a path, or the file names it as a volume. */
+function isOfProject({ site, project, takenOver }: Return, path: string): boolean {
+  const isUsedInPlace = site.address === undefined && !isWithin(path, posix.dirname(VOLUME_DIRECTORY));
+  if (takenOver.includes(path)) return !isUsedInPlace;
+  const definitions = project.root.peek("volumes")?.fields ?? [];
+  return [...definitions].some(([key, node]) => path === `${VOLUME_DIRECTORY}/${nameVolume(project.name, key, node)}`);
+}
+
+/** Each volume of the project must be here, and must have a place under Docker. */
+function checkVolumes(
+  situation: Return,
+  stored: readonly VolumeEntity[],
+  pairs: readonly Pair[],
+  findings: Findings,
+): void {
+  const { site, docker, services, earlier, forgetData } = situation;
+  const mounted = docker.containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
+  const places = [...pairs.map(({ ofKeelson }) => ofKeelson), ...earlier.map(({ from, link }) => link ?? from)];
+  const hasPlace = (path: string) => places.some((place) => isWithin(path, place));
+  const shared = stored.filter(({ path }) => hasPlace(path));
+  const isHere = (path: string) => shared.some((one) => one.path === path && one.machine === site.machine.name);
+  const isUsedInPlace = (path: string) => site.address === undefined && mounted.includes(path);
+  const ofServices = services.flatMap((service) => service.volumes ?? []);
+  const onlyElsewhere = shared.filter(({ path }) => !isHere(path));
+  const unused = stored.filter(({ path, usedBy }) => usedBy.length === 0 && isOfProject(situation, path));
+  for (const { name, path } of unused)
+    if (!hasPlace(path) && !forgetData.includes(name))
+      findings.refuse(
+        `Docker has no place for ${name}. Run docker compose create with the current file and all of its profiles first. To leave that data in the cluster, add --forget-data ${quoteShellWord(name)}`,
+      );
+  for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
+    if (machine !== site.machine.name)
+      findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
+    else if (!hasPlace(path) && !isUsedInPlace(path))
+      findings.refuse(
+        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
+      );
+  for (const unit of shared.flatMap(({ usedBy }) => usedBy))
+    if (!services.some(({ name }) => unit.startsWith(`${name}@`)))
+      findings.refuse(`${unit} belongs to another project, but uses the same data. Destroy its service first`);
+}
+
+async function planCopy(
+  site: Site,
+  { name, ofDocker, ofKeelson }: Pair,
+  findings: Findings,
+): Promise<Copy | undefined> {
+  const from = await probe(THIS_MACHINE, ofKeelson);
+  const to = await probe(site.docker, ofDocker);
+  const isHere = site.address === undefined;
+  if (isHere && from.path === to.path) return undefined;
+  if (isHere && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)))
+    findings.refuse(
+      `Docker would mount ${ofDocker}, but the data is in ${ofKeelson}. Run docker compose create in the project's original directory`,
+    );
+  if (from.kind === "missing" || from.kind === "other") return undefined;
+  if (to.isMountPoint)
+    findings.refuse(`${to.path} is a mount point, and cannot be replaced. Use a directory inside it`);
+  const link = from.path === ofKeelson ? undefined : ofKeelson;
+  return { name, from: from.path, to: to.path, isFile: from.kind === "file", link };
+}
