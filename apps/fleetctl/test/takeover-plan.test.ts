@@ -17,6 +17,7 @@ import { listLayerFiles } from "../src/takeover/loose-files.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
+import { planCopy } from "../src/takeover/return-plan.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
@@ -273,6 +274,18 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const findings = new Findings();
     checkVolumeNames(describeSituation({ mounts: [mountOf(name, "/data")] }, []), findings);
     expect(findings.problems).toHaveLength(isSame ? 0 : 1);
+  });
+
+  it.for(["link", "empty", "missing"])("refuses to go back from the %s path of an unmounted disk", async (name) => {
+    await symlink(`${root}/disk/db`, `${root}/link`);
+    await mkdir(`${root}/empty`);
+    const pair = { name: "shop_db", ofDocker: `${root}/docker/db`, ofKeelson: `${root}/${name}` };
+    address = "old.example.com";
+    const findings = new Findings();
+    await planCopy(describeSituation({}, [], { forgetData: [pair.ofKeelson] }), pair, findings);
+    expect(findings.problems).toEqual([]);
+    await planCopy(describeSituation({}, []), pair, findings);
+    expect(findings.problems).toEqual([expect.stringContaining("is missing or empty")]);
   });
 
   it("refuses the way back if only x-fleet protects a service, until the user consents", async () => {

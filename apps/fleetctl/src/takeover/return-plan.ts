@@ -14,10 +14,9 @@ import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
-import { probe } from "./paths.ts";
+import { hasFiles, probe } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
-import { type Site } from "./site.ts";
 import type { Return } from "./situation.ts";
 import { checkClosedPorts, checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
 import type { Copy } from "./transfer.ts";
@@ -45,7 +44,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
     if (site.address !== undefined && isOnlyRead(pair, docker.containers)) continue;
-    const copy = await planCopy(site, pair, findings);
+    const copy = await planCopy(situation, pair, findings);
     if (copy === undefined) continue;
     copies.set(copy.from, copy);
     await checkLinks(comparison, pair, findings);
@@ -126,14 +125,19 @@ function checkVolumes(
       findings.refuse(`${unit} belongs to another project, but uses the same data. Destroy its service first`);
 }
 
-async function planCopy(
-  site: Site,
+export async function planCopy(
+  { site, forgetData }: Pick<Return, "site" | "forgetData">,
   { name, ofDocker, ofKeelson }: Pair,
   findings: Findings,
 ): Promise<Copy | undefined> {
   const from = await probe(THIS_MACHINE, ofKeelson);
   const to = await probe(site.docker, ofDocker);
   const isHere = site.address === undefined;
+  const isGone = from.kind === "missing" || (from.kind === "empty directory" && hasFiles(to));
+  if (isGone && !forgetData.includes(ofKeelson))
+    findings.refuse(
+      `${ofKeelson} is missing or empty, so Docker might start without the current data. If its disk is not mounted, mount it. If the data is lost, restore it. To go on without it, add --forget-data ${quoteShellWord(ofKeelson)}`,
+    );
   if (isHere && from.path === to.path) return undefined;
   if (isHere && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)))
     findings.refuse(
