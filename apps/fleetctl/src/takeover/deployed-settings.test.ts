@@ -4,6 +4,7 @@ import { isDifferent } from "./deployed-settings.ts";
 it.for([
   ["unchanged", "created", false, false],
   ["revision", "environment changed", true, true],
+  ["revision", "deployed again", false, false],
   ["settings", "started", true, false],
   ["settings", "Host= changed, started", true, true],
   ["settings", "Host= changed", false, true],

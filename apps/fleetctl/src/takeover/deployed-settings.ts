@@ -42,8 +42,9 @@ async function tryDeploy(context: Context, options: ProjectOptions, project: Pro
   return changes;
 }
 
-/** Reports whether a change is more than the start of a stopped service. */
+/** Reports whether a change is more than the start of a service that is stopped or has failed. */
 export function isDifferent({ kind, cause }: ChangesEntity["changes"][number], isStopped: boolean): boolean {
+  if (cause === "deployed again") return false;
   if (kind === "settings" && isStopped) return cause.split(", ").length > 1;
   return kind !== "unchanged" && kind !== "underway";
 }

@@ -29,5 +29,5 @@ export function listChangedContents(
     .filter((archive) => last?.archives?.includes(archive.image) !== true)
     .map(({ path }) => `${path.replace("files/", "")} changed`);
   const all = [...ofImage, ...files, ...(files.length > 0 ? [] : archives), ...secrets];
-  return all.length > 0 ? all : [last?.outcome === "failed" ? "deployed again" : "unit file changed"];
+  return all.length > 0 ? all : ["unit file changed"];
 }

@@ -103,8 +103,7 @@ function createEntry(edit: Edit, service: ServiceRecord, proposal: Proposal, rea
   const last = findEntry(service, wanted.revision);
   const hash = hashUnitFile(proposal);
   const isSameFile = hasSameFile(service, proposal);
-  const isRepeated = isSameFile && (needsRestart(edit, service) || reasons.length > 0);
-  const ofContents = isRepeated ? [] : listChangedContents(last && wanted, last, proposal);
+  const ofContents = isSameFile ? [] : listChangedContents(last && wanted, last, proposal);
   const revision = (history.at(-1)?.revision ?? 0) + 1;
   const twin = history.find((entry) => entry.hash === hash);
   // A service that is destroyed and deployed again has the same revision numbers, so a new id includes the time.
