@@ -50,6 +50,7 @@ const ALBUM_RECORD = {
   paths: ["/var/lib/rkt/projects/album/uploads"],
   services: ["album-web"],
 };
+const INTERRUPTED_RECORD = { ...ALBUM_RECORD, phase: "returning", address: "root@old.example.com", paths: [] };
 
 const GALLERY = `services:
   web: {image: box, init: true, command: httpd -f, volumes: ["data:/data"], secrets: [password]}
@@ -180,7 +181,9 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
   });
 
-  it("refuses a way back that would lose a file, a setting or a firewall rule", async () => {
+  it("refuses a way back that would lose a file, a setting or a firewall rule, even when it is repeated", async () => {
+    const record = "/var/lib/rkt/takeovers/site.json";
+    await inSite(`cp ${record} /disk/record; echo '${JSON.stringify(INTERRUPTED_RECORD)}' >${record}`);
     const rule = "DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -s 192.0.2.1 -j DROP";
     await inSite(`iptables -I ${rule}; cp compose.yaml /disk/site.yaml
       echo '    environment: { PASSWORD: new }' >>compose.yaml; fleetctl deploy .; cp /disk/site.yaml compose.yaml
@@ -188,7 +191,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inSite("fleetctl destroy --to-docker .")).rejects.toThrow(
       /index\.html \(deleted\), \/www\/lock\..*lacks a firewall rule.*would change site-web/s,
     );
-    await inSite(`iptables -D ${rule}; fleetctl deploy .`);
+    await inSite(`cp /disk/record ${record}; iptables -D ${rule}; fleetctl deploy .`);
   });
 
   it("takes the newer data back, even onto a disk that is mounted inside a directory", async () => {

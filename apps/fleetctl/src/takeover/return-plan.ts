@@ -50,15 +50,14 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
     await checkLinks(comparison, pair, findings);
   }
   const planned = [...copies.values()];
-  if (!situation.isRepeated) {
-    await checkDeployed(context, situation.options, comparison, services, findings);
-    await checkImages(comparison, await readDeployedImages(context, project.name, services), findings);
-    checkReturningGuards(comparison, findings);
-    await checkSettings(comparison, findings);
-    await checkInlineFiles(comparison, findings);
-    await checkReadFiles(comparison, pairs, findings);
-    await checkProjectFiles(comparison, planned, findings);
-  }
+  const remaining = services.filter(({ phase }) => phase !== "destroying");
+  await checkDeployed(context, situation.options, comparison, remaining, findings);
+  await checkImages(comparison, await readDeployedImages(context, project.name, services), findings);
+  checkReturningGuards(comparison, findings);
+  await checkSettings(comparison, findings);
+  await checkInlineFiles(comparison, findings);
+  await checkReadFiles(comparison, pairs, findings);
+  await checkProjectFiles(comparison, planned, findings);
   checkVolumeNames(comparison, findings);
   checkClosedPorts(comparison, findings);
   checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);

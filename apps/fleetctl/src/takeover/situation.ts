@@ -33,8 +33,6 @@ export interface Return extends Omit<Comparison, "replicas"> {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
-  /** Whether such an attempt has begun to destroy the services, so that their settings can no longer be compared. */
-  readonly isRepeated: boolean;
   /** The volumes that the takeover has filled. */
   readonly takenOver: readonly string[];
 }

@@ -42,7 +42,7 @@ export async function returnToDocker(
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
-    const situation = { context, options, site, project, docker, services, earlier, takenOver, isRepeated, forgetData };
+    const situation = { context, options, site, project, docker, services, earlier, takenOver, forgetData };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
