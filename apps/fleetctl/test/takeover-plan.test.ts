@@ -248,8 +248,11 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [] });
   });
 
-  it("refuses the way back if Docker would read another Compose file, or its .env would be replaced", async () => {
-    for (const path of ["old/compose.yaml", "old/.env", "copy/.env"]) await write(path, path);
+  it("refuses the way back if Docker would read another Compose file, or a copy would change its input", async () => {
+    await write("compose.yaml", "name: shop\ninclude: [db.yaml]\nservices: {web: {image: web}}");
+    await write("db.yaml", "services: {db: {image: db}}");
+    for (const name of ["compose.yaml", ".env", "db.yaml"]) await write(`old/${name}`, "new");
+    for (const name of ["compose.yaml", ".env", "db.yaml", "compose.override.yaml"]) await write(`copy/${name}`, "old");
     const situation = describeSituation({ directory: `${root}/old`, files: [`${root}/old/compose.yaml`] }, []);
     const findings = new Findings();
     await checkProjectFiles(
@@ -260,6 +263,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems.map((text) => /from (\S+)/.exec(text)?.[1])).toEqual([
       `${root}/compose.yaml`,
       `${root}/copy/.env`,
+      `${root}/copy/compose.override.yaml`,
+      `${root}/copy/db.yaml`,
     ]);
   });
 

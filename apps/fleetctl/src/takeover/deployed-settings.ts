@@ -73,13 +73,11 @@ export async function checkDeployed(
   }
 }
 
-/** Returns the files from which Compose takes variables, secrets and configs. */
-function listInputs({ directory, root, services }: Project): string[] {
-  const ofVariables = services.values().flatMap((service) => service.peek("env_file")?.items ?? []);
+/** Returns the files from which Compose takes services, variables, secrets and configs. */
+function listInputs({ inputs, root }: Project): string[] {
   const defined = ["secrets", "configs"].flatMap((key) => [...(root.peek(key)?.fields.values() ?? [])]);
-  const nodes = [...ofVariables.map((item) => item.peek("path")), ...defined.map((item) => item.peek("file"))];
-  const paths = nodes.map((node) => node?.filePath).filter((path) => path !== undefined);
-  return [`${directory}/.env`, ...paths].map((path) => posix.resolve(path));
+  const paths = defined.map((item) => item.peek("file")?.filePath).filter((path) => path !== undefined);
+  return [...inputs, ...paths].map((path) => posix.resolve(path));
 }
 
 /** Refuses if `docker compose up` would read other files than those here, now or after the copies have arrived. */
@@ -88,11 +86,13 @@ export async function checkProjectFiles(comparison: Comparison, copies: readonly
   const container = docker.containers.find(({ isOneOff }) => !isOneOff);
   if (container?.directory === undefined) return;
   const { directory, files } = container;
-  for (const file of files.map((path) => posix.resolve(directory, path)))
-    await checkSame(comparison, file, locateHere(project, container, file), findings);
+  const composeFiles = files.map((path) => posix.resolve(directory, path));
+  for (const file of composeFiles) await checkSame(comparison, file, locateHere(project, container, file), findings);
   const here = posix.resolve(project.directory);
   for (const input of new Set(listInputs(project))) {
     const theirs = isBelow(input, here) ? posix.join(directory, posix.relative(here, input)) : input;
+    // No copy replaces the Compose files themselves.
+    if (composeFiles.includes(theirs)) continue;
     const copy = copies.findLast(({ to }) => isWithin(theirs, to));
     if (copy !== undefined) await checkSame(comparison, theirs, copy.from + theirs.slice(copy.to.length), findings);
   }

@@ -40,6 +40,8 @@ export interface Project {
   readonly name: string;
   /** The files that were merged. */
   readonly paths: readonly string[];
+  /** All files that were read, and those that would have been read if they existed, such as an override file. */
+  readonly inputs: readonly string[];
   readonly directory: string;
   readonly root: Node;
   /** Those of the active profiles. */
@@ -79,7 +81,8 @@ export function loadProject(host: ComposeHost, options: ProjectOptions): Project
       "there is no service: they belong below services:, and those with profiles: need --profile",
     );
   for (const service of services.values()) files.resolveEnvironment(service, lookup);
-  return { name, paths, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
+  const inputs = [...files.inputs];
+  return { name, paths, inputs, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
 }
 
 function chooseName(
@@ -126,6 +129,7 @@ export function listChosenBeside(host: ComposeHost, path: string, envFiles: Proj
 
 class Files {
   readonly report = new Report();
+  readonly inputs = new Set<string>();
   readonly #host: ComposeHost;
   readonly #yaml = new YamlReader();
 
@@ -138,7 +142,7 @@ class Files {
     const { env } = this.#host;
     const shell: Lookup = (variable) => (Object.hasOwn(env, variable) ? env[variable] : undefined);
     const isDirectory = (path: string) => this.#host.stat(path)?.isDirectory === true;
-    const isFile = (path: string) => this.#host.stat(path)?.isDirectory === false;
+    const isFile = (path: string) => this.#isFile(path);
     const start = options.paths.find(isDirectory);
     const envFiles =
       options.envFiles ??
@@ -157,8 +161,7 @@ class Files {
   variables(outer: Lookup, directory: string, paths?: readonly string[]): Lookup {
     const known = new Map<string, string>();
     const lookup: Lookup = (name) => outer(name) ?? known.get(name);
-    for (const path of paths ??
-      [join(directory, ".env")].filter((usual) => this.#host.stat(usual)?.isDirectory === false))
+    for (const path of paths ?? [join(directory, ".env")].filter((usual) => this.#isFile(usual)))
       for (const [name, value] of parseDotEnv(this.#text(path), path, lookup, this.report)) known.set(name, value);
     return lookup;
   }
@@ -189,7 +192,7 @@ class Files {
         file.get("format"),
       ];
       const known: Lookup = (name) => lookup(name) ?? own?.peek(name)?.text ?? variables.get(name)?.text;
-      if (this.#host.stat(path)?.isDirectory === false)
+      if (this.#isFile(path))
         for (const [name, value] of parseDotEnv(this.#text(path), path, known, this.report, format?.text === "raw"))
           variables.set(name, file.with(value));
       else if (isRequired) file.refuse(`names ${path}, which does not exist: create it`);
@@ -226,7 +229,13 @@ class Files {
     return this.#host.stat(filePath) === undefined ? this.report.abort(origin, `${filePath} does not exist`) : filePath;
   }
 
+  #isFile(path: string): boolean {
+    this.inputs.add(path);
+    return this.#host.stat(path)?.isDirectory === false;
+  }
+
   #text(path: string): string {
+    this.inputs.add(path);
     const found = this.#host.stat(path);
     if (found?.isDirectory !== false)
       throw new ComposeError(`${path} ${found === undefined ? "does not exist" : "is a directory"}`);
