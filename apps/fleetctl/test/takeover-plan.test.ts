@@ -21,8 +21,8 @@ import { planCopy } from "../src/takeover/return-plan.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
-import { checkVolumeNames } from "../src/takeover/stale-containers.ts";
-import { containerOf, mountOf } from "../src/takeover/testing.ts";
+import { checkFileServers, checkInternalNetworks, checkVolumeNames } from "../src/takeover/stale-containers.ts";
+import { containerOf, mountOf, NETWORK } from "../src/takeover/testing.ts";
 
 describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   let root: string;
@@ -291,6 +291,28 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toEqual([]);
     await planCopy(describeSituation({}, []), pair, findings);
     expect(findings.problems).toEqual([expect.stringContaining("is missing or empty")]);
+  });
+
+  it.for([
+    ["{default: {internal: true}}", false, 1],
+    ["{default: {internal: true}}", true, 0],
+    ["{}", true, 1],
+    ["{other: {name: shop_default, internal: true}, default: {name: unused}}", false, 1],
+    ["{default: {name: shop_default, external: true}}", true, 0],
+  ] as const)("compares the networks %s with Docker's (internal: %s)", async ([networks, isInternal, count]) => {
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web}}\nnetworks: ${networks}`);
+    const findings = new Findings();
+    checkInternalNetworks(describeSituation({ attachments: [{ ...NETWORK, isInternal }] }, []), findings);
+    expect(findings.problems).toHaveLength(count);
+  });
+
+  it("refuses the way back to an old directory of a volume that has moved to a file server", () => {
+    const ours = [{ target: "/db", kind: "device" } as const];
+    const findings = new Findings();
+    checkFileServers(describeSituation({ mounts: [mountOf("db", "/db", { source: undefined })] }, ours), findings);
+    expect(findings.problems).toEqual([]);
+    checkFileServers(describeSituation({ mounts: [mountOf("db", "/db")] }, ours), findings);
+    expect(findings.problems).toEqual([expect.stringContaining("docker volume rm db")]);
   });
 
   it("refuses the way back if only x-fleet protects a service, until the user consents", async () => {

@@ -18,7 +18,13 @@ import { hasFiles, probe } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import type { Return } from "./situation.ts";
-import { checkClosedPorts, checkInlineFiles, checkVolumeNames } from "./stale-containers.ts";
+import {
+  checkClosedPorts,
+  checkFileServers,
+  checkInlineFiles,
+  checkInternalNetworks,
+  checkVolumeNames,
+} from "./stale-containers.ts";
 import type { Copy } from "./transfer.ts";
 
 /** @throws CommandError with all problems */
@@ -59,6 +65,8 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkReadFiles(comparison, pairs, findings);
   await checkProjectFiles(comparison, planned, findings);
   checkVolumeNames(comparison, findings);
+  checkFileServers(comparison, findings);
+  checkInternalNetworks(comparison, findings);
   checkClosedPorts(comparison, findings);
   checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
   const leaving = planned.map(({ from, link }) => link ?? from);

@@ -1,7 +1,7 @@
 // Docker Compose does not replace a container after every change of the file. It keeps the secrets and configs that it
-// has copied into it, and a volume whose `name` has changed.
+// has copied into it, a volume whose `name` has changed, and the settings of its volumes and networks.
 import { posix } from "node:path";
-import { nameVolume, type Project } from "@keelson/compose";
+import { describeNetwork, nameVolume, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { DOCKER } from "./computer.ts";
 import { listClosedPorts } from "./file-ports.ts";
@@ -78,4 +78,29 @@ export function checkClosedPorts({ project, docker }: Comparison, findings: Find
         `${name} would open port ${port} to other hosts, but the files here do not. Copy them to Docker's directory, and run docker compose create --force-recreate`,
       );
   }
+}
+
+/** Refuses a network that is `internal` on only one side. */
+export function checkInternalNetworks({ project, docker, replicas }: Comparison, findings: Findings): void {
+  const definitions = project.root.peek("networks")?.fields;
+  const keys = new Set(["default", ...(definitions?.keys() ?? [])]);
+  for (const { container } of listSuccessions(replicas, docker.containers))
+    for (const key of keys) {
+      const wanted = describeNetwork(container.project ?? project.name, key, definitions?.get(key));
+      const present = container.attachments.find(({ name }) => name === wanted.name);
+      if (present === undefined || wanted.isExternal || (present.isInternal === true) === wanted.isInternal) continue;
+      findings.refuse(
+        `Docker's network ${wanted.name} is ${wanted.isInternal ? "not " : ""}internal, but the file says the opposite. Correct the file, or have Docker create that network again: remove it with docker network rm while the containers are stopped, and recreate them with --force-recreate`,
+      );
+    }
+}
+
+/** Refuses a volume that has moved to a file server, while Docker still has its old directory under that name. */
+export function checkFileServers({ docker, replicas }: Comparison, findings: Findings): void {
+  for (const { container, replica } of listSuccessions(replicas, docker.containers))
+    for (const { name, source, target } of container.mounts)
+      if (source !== undefined && replica.mounts.some((one) => one.target === target && one.kind === "device"))
+        findings.refuse(
+          `${name} is on a file server, but Docker still has an outdated directory for it. Run docker compose down and docker volume rm ${name}, and create the containers again`,
+        );
 }

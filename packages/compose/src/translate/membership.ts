@@ -47,18 +47,25 @@ export function shareNetwork(a: Output, b: Output): boolean {
   return readMemberships(b).some(({ name }) => names.includes(name));
 }
 
+/** Returns what the top-level `networks` say about a network. */
+export function describeNetwork(project: string, key: string, definition: Node | undefined): Omit<Membership, "use"> {
+  const { isExternal = false, name: given } = definition === undefined ? {} : identityOf(definition);
+  const name = given || (isExternal ? key : `${project}_${key}`);
+  return { name, isInternal: definition?.get("internal")?.isTrue ?? false, isExternal };
+}
+
 function readNetwork({ root, name: project }: Project, key: string, use: Node | undefined): Membership {
   const definition = root.get("networks")?.fields.get(key);
   if (definition === undefined && key !== "default")
     use?.refuse(`is not defined: add ${key} to the networks: at the top level`);
-  const { isExternal = false, name: given } = definition === undefined ? {} : identityOf(definition);
-  const name = given || (isExternal ? key : `${project}_${key}`);
+  const network = describeNetwork(project, key, definition);
+  const { name } = network;
   if (!NETWORK_NAME.test(name)) definition?.refuse("needs a name of letters, digits and _ . -");
   if (name === "host" || name === "none")
     definition?.refuse(`cannot be Docker's network ${name}: write network_mode: ${name}`);
   if (definition !== undefined) checkDefinition(definition);
   if (use !== undefined) checkUse(use);
-  return { name, isInternal: definition?.get("internal")?.isTrue ?? false, isExternal, use };
+  return { ...network, use };
 }
 
 function checkDefinition(network: Node): void {
