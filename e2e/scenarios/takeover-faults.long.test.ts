@@ -40,6 +40,7 @@ const SITE = `services:
     command: sh -c 'test $$(hostname) != site-web-1 -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     ports: ["8080:80"]
     volumes: [/www/anonymous, "./my files:/www/files", /srv/site:/www/absolute]`;
+const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pages]}}\nvolumes: {pages: {}}";
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
 const ALBUM_RECORD = {
@@ -169,10 +170,17 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
 
   it("brings the current data from that server", async () => {
     await inSite("docker compose exec -T web sh -c 'for d in /www/*/; do echo now >$d/page; done'", "m2");
-    await inSite("rm 'my files/breaks'", "m2");
+    for (const server of ["m1", "m2"]) await inSite(`cat >wiki.yaml <<'EOF'\n${WIKI}\nEOF`, server);
+    await inSite("rm 'my files/breaks'; docker compose -f wiki.yaml create", "m2");
     await inSite(OVER_SSH);
     expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
     expect(await inSite("docker ps --quiet", "m2")).toBe("");
+  });
+
+  it("takes a project over only once, and starts no service without the data that it has left behind", async () => {
+    await expect(inSite(TAKE_OVER)).rejects.toThrow("already been taken over from root@old.example.com");
+    await expect(inSite("fleetctl deploy compose.yaml wiki.yaml")).rejects.toThrow("/pages of wiki on root@old");
+    await inSite("docker compose -f wiki.yaml rm -f", "m2");
   });
 
   it("keeps its published port through a reload of a saved firewall", async () => {

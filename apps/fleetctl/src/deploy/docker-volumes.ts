@@ -29,10 +29,9 @@ export async function checkDockerVolumes(
   throw new CommandError(
     [
       `Docker has data of this project, but the services would start without it: ${found.join(", ")}`,
-      "To bring it along, run fleetctl deploy --from-docker as root on that machine.",
-      ...(existing.some((one) => one.project === project?.name)
-        ? ["Since the project already has services here, use fleetctl volume import instead."]
-        : []),
+      existing.some((one) => one.project === project?.name)
+        ? "Since the project already has services here, bring it along with fleetctl volume import."
+        : "To bring it along, run fleetctl deploy --from-docker as root on that machine.",
       "To start without it, add --start-empty.",
     ].join("\n"),
   );

@@ -81,6 +81,10 @@ export class Takeover {
     const phase = earlier?.phase;
     const isDeployed = (await context.services.services()).some((one) => one.project === name && !one.isOneOff);
     if (phase === "done" && isDeployed) {
+      if (earlier?.address !== flags.address)
+        throw new CommandError(
+          `${name} has already been taken over from ${earlier?.address ?? "this machine"}. To update it, deploy without --from-docker. If you mean another project of that name, give it a new name with -p, and bring its data with fleetctl volume import`,
+        );
       context.io.err(`${name} has already been taken over from Docker, so this is an ordinary deploy`);
       return undefined;
     }

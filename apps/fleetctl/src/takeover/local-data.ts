@@ -1,7 +1,7 @@
-// Keeps a plain first deploy from starting without the data that Docker has on this machine.
-import { type Project } from "@keelson/compose";
+// Keeps a plain first deploy from starting without the data that Docker has on this machine, or that a takeover has left with it.
+import { nameOf, type Project } from "@keelson/compose";
 import { readOptional } from "@keelson/host/optional";
-import { type Definition, shortenName } from "@keelson/services/definition";
+import { type Definition, serviceName, shortenName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { CommandError, type Context } from "../io.ts";
 import { THIS_MACHINE } from "./computer.ts";
@@ -9,7 +9,8 @@ import { listSockets } from "./daemons.ts";
 import { readInventory } from "./inventory.ts";
 import { matchData } from "./matching.ts";
 import { hasFiles, probe } from "./paths.ts";
-import { listReplicas } from "./replicas.ts";
+import { readRecord } from "./record.ts";
+import { listReplicas, type Replica } from "./replicas.ts";
 
 /**
  * Returns the names of the data that Docker's containers of a project have here, and that new services would lack. It finds nothing on a computer
@@ -24,7 +25,7 @@ export async function findLocalData(
   const id = (await readOptional("/etc/machine-id"))?.trim();
   if (!(await client.machines()).some((one) => one.id === id)) return [];
   const replicas = definitions.flatMap((definition) => listReplicas(project, definition));
-  const names: string[] = [];
+  const names = await findRemoteData(project.name, replicas);
   for (const socket of await listSockets(THIS_MACHINE)) {
     const inventory = await readInventory(THIS_MACHINE, `docker --host=${quoteShellWord(`unix://${socket}`)}`).catch(
       (error: unknown) => {
@@ -38,6 +39,21 @@ export async function findLocalData(
       const ours = await probe(THIS_MACHINE, ofKeelson);
       if (ours.kind === "missing" && hasFiles(await probe(THIS_MACHINE, ofDocker))) names.push(name);
     }
+  }
+  return names;
+}
+
+/** Returns the missing data of the services whose containers a takeover has left on another server. */
+async function findRemoteData(project: string, replicas: readonly Replica[]): Promise<string[]> {
+  const record = await readRecord(project);
+  if (record?.address === undefined) return [];
+  const names: string[] = [];
+  for (const { service, mounts } of replicas) {
+    const hadContainer = record.containers.some((one) => nameOf(one.service) === service);
+    if (!hadContainer || record.services.includes(serviceName(project, service))) continue;
+    for (const { kind, path, target } of mounts)
+      if (kind === "data" && (await probe(THIS_MACHINE, path)).kind === "missing")
+        names.push(`${target} of ${service} on ${record.address}`);
   }
   return names;
 }
