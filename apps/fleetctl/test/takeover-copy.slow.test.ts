@@ -76,3 +76,29 @@ it.skipIf(!isSupported)("makes a directory that holds the project equal to the c
   expect((await stat(copy.to)).ino).toBe(ino);
   expect(await readdir(kept)).toEqual(["app.js", "done.job", "rows"]);
 });
+
+it.skipIf(!isSupported)("needs room only for the changed files when it reuses the others", async () => {
+  await using home = await tempDir();
+  const names = ["same", "early", "late"];
+  for (const directory of ["docker", "cluster"]) {
+    await mkdir(home.join(directory));
+    for (const name of names) {
+      await writeFile(home.join(directory, name), directory === "cluster" && name === "early" ? "new" : "old");
+      await utimes(home.join(directory, name), 1, 1);
+    }
+  }
+  const { ino } = await stat(home.join("docker/same"));
+  const copy = { name: "data", from: home.join("cluster"), to: home.join("docker"), isFile: false };
+  const transfer = new Transfer(THIS_MACHINE, THIS_MACHINE, [copy], { reusesFiles: true });
+  const { signal } = new AbortController();
+  await transfer.measure(signal);
+  await transfer.begin(signal, () => {});
+  await writeFile(home.join("cluster/late"), "new");
+  await transfer.complete(signal);
+  const [kept = ""] = await transfer.install();
+
+  const readAll = (directory: string) => Promise.all(names.map((name) => readFile(join(directory, name), "utf8")));
+  expect(await readAll(copy.to)).toEqual(["old", "new", "new"]);
+  expect(await readAll(kept)).toEqual(["old", "old", "old"]);
+  expect((await stat(home.join("docker/same"))).ino).toBe(ino);
+});

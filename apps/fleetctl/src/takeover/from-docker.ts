@@ -283,11 +283,11 @@ export class Takeover {
     try {
       await transfer.discard();
       const returning = { ...record, copies: record.copies.map(reverse) };
-      if (mayHaveRun) await handBack(context, site, project, returning);
+      if (mayHaveRun) await handBack(context, site, project, returning, { isUndo: true });
       else await finishReturn(context, site, project, returning);
     } catch (error) {
       io.err(
-        "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, run fleetctl destroy --to-docker",
+        "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, correct the problem below, and run fleetctl destroy --to-docker. To give it up, run fleetctl destroy and docker compose up -d --force-recreate",
       );
       throw error;
     }

@@ -28,34 +28,40 @@ function protectProject(copy: Copy, site: Site, project: Project, containers: re
   return { ...copy, projectFiles: [...new Set(inside)] };
 }
 
-/**
- * Destroys the services of a record, and copies their data to Docker. `record.copies` lead there.
- * @param confirm runs after the first pass, and is the last chance to refuse
- * @throws CommandError
- */
+interface HandBackOptions {
+  /** Whether the takeover has failed. The application is then down, and the disks may have no room for a third copy. */
+  readonly isUndo: boolean;
+  /** Runs after the first pass, and is the last chance to refuse. */
+  readonly confirm?: () => Promise<void>;
+}
+
+/** Destroys the services of a record, and copies their data to Docker. `record.copies` lead there. @throws CommandError */
 export async function handBack(
   context: Context,
   site: Site,
   project: Project,
   record: TakeoverRecord,
-  confirm?: () => Promise<void>,
+  { isUndo, confirm }: HandBackOptions,
 ): Promise<void> {
   const { io } = context;
   const { containers } = await readDockerProject(site);
   const copies = record.copies.map((copy) => protectProject(copy, site, project, containers));
-  const transfer = new Transfer(THIS_MACHINE, site.docker, copies);
+  const transfer = new Transfer(THIS_MACHINE, site.docker, copies, { reusesFiles: isUndo });
   for (const [{ from, to }, bytes] of await transfer.measure(io.signal))
     io.out(`${from} (${formatSize(bytes)}) goes to ${to} on ${site.docker.name}\n`);
-  await copyWhileInUse(context, transfer);
-  await confirm?.().catch(async (error: unknown) => {
+  try {
+    await copyWhileInUse(context, transfer);
+    await confirm?.();
+  } catch (error) {
     await transfer.discard();
     throw error;
-  });
+  }
   await saveRecord(site.project, { ...record, phase: "returning" });
   io.out(`Destroying the services of ${site.project}\n`);
   await destroyServices(context, record.services);
   await transfer.complete(io.signal);
-  for (const path of await transfer.install()) io.out(`Docker's older data is kept in ${path}\n`);
+  const kept = isUndo ? "The files that the services have replaced are" : "Docker's older data is";
+  for (const path of await transfer.install()) io.out(`${kept} kept in ${path}\n`);
   await finishReturn(context, site, project, record);
 }
 

@@ -53,7 +53,8 @@ export async function returnToDocker(
       services: services.map(({ name }) => name),
       origin: before?.origin,
     };
-    await handBack(context, site, project, record, () => stopAndCheck(situation));
+    const isUndo = before?.phase === "switched";
+    await handBack(context, site, project, record, { isUndo, confirm: () => stopAndCheck(situation) });
   }
   warnBeforeComposeUp(context, services);
   context.io.out(

@@ -62,11 +62,19 @@ export class Transfer {
   readonly #target: Computer;
   readonly #listings = new Map<Copy, Listing>();
   readonly #isShared: boolean;
+  readonly #reusesFiles: boolean;
 
   /**
    * @param isShared whether the server's own jobs may keep writing to the data, so that the copy may miss their changes
+   * @param reusesFiles whether a copy takes the unchanged files from the directory that it replaces, and so needs little room
    */
-  constructor(source: Computer, target: Computer, copies: readonly Copy[], { isShared = false } = {}) {
+  constructor(
+    source: Computer,
+    target: Computer,
+    copies: readonly Copy[],
+    { isShared = false, reusesFiles = false } = {},
+  ) {
+    this.#reusesFiles = reusesFiles;
     this.#isShared = isShared;
     this.#source = source;
     this.#target = target;
@@ -156,8 +164,9 @@ export class Transfer {
   }
 
   #destinationOf(copy: Copy) {
+    const sharesWith = this.#reusesFiles && !copy.isFile ? copy.to : undefined;
     // A copy that outlived a killed fleetctl would still be writing when the command is repeated.
-    return { path: this.#incomingOf(copy), remote: this.#target.remote, endsWithCaller: true };
+    return { path: this.#incomingOf(copy), remote: this.#target.remote, sharesWith, endsWithCaller: true };
   }
 
   #incomingOf(copy: Copy): string {

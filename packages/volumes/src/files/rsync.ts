@@ -37,6 +37,11 @@ export interface Destination {
   readonly remote?: Remote | undefined;
   /** Ends rsync if this process is killed. A program needs this unless it runs in a systemd unit, where systemd ends all of its processes. */
   readonly endsWithCaller?: boolean;
+  /**
+   * A directory on the same file system. {@link preCopy} makes hard links to its files where they are equal, and so needs
+   * no room for them.
+   */
+  readonly sharesWith?: string | undefined;
   readonly onBytes?: (doneBytes: number) => void;
 }
 
@@ -47,7 +52,9 @@ export async function preCopy(view: View, to: Destination, listing: Listing, sig
   const sync = ["sync", "--file-system", "--", ...view.mounts] as const;
   await runTool(view.remote?.wrap(sync) ?? sync, signal);
   // With --sparse, rsync writes in small pieces, which is much slower.
-  await runRsync(view, to, listing.hasSparseFiles ? ["--sparse"] : [], signal, { tolerated: PARTIAL });
+  const sparse = listing.hasSparseFiles ? ["--sparse"] : [];
+  const sharing = to.sharesWith === undefined ? [] : ["--checksum", `--link-dest=${to.sharesWith}`];
+  await runRsync(view, to, [...sparse, ...sharing], signal, { tolerated: PARTIAL });
 }
 
 /**
@@ -63,9 +70,10 @@ export async function copyChanges(
   isRepeated = false,
 ): Promise<Listing> {
   const listing = await listFiles(view, signal, baseline);
+  const mayHaveLinks = isRepeated || to.sharesWith !== undefined;
   await requireRest(view, listing, signal, async () => {
     for (const [isSparse, files] of Map.groupBy(listing.changed, (file) => file.isSparse)) {
-      const how = isSparse ? ["--sparse"] : isRepeated ? [] : ["--inplace"];
+      const how = isSparse ? ["--sparse"] : mayHaveLinks ? [] : ["--inplace"];
       const which = view.isFile ? [] : ["--from0", "--files-from=-"];
       const input = Buffer.from(files.map(({ name }) => `${name}\0`).join(""), "latin1");
       await runRsync(view, to, [...how, ...which, "--force", "--ignore-times"], signal, { input });
