@@ -315,13 +315,16 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toEqual([expect.stringContaining("docker volume rm db")]);
   });
 
-  it("refuses the way back if only x-fleet protects a service, until the user consents", async () => {
-    await write("compose.yaml", "name: shop\nservices: {web: {image: web, x-fleet: {AllowIP: 192.0.2.0/24}}}");
+  it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {
+    await write(
+      "compose.yaml",
+      "name: shop\nservices: {web: {image: web, x-fleet: {Host: a.example, AllowIP: 192.0.2.0/24}}}",
+    );
     const findings = new Findings();
     checkReturningGuards(describeSituation({}, [], { forgetData: ["shop:access"] }), findings);
     expect(findings.problems).toEqual([]);
     checkReturningGuards(describeSituation({}, []), findings);
-    expect(findings.problems).toEqual([expect.stringContaining("AllowIP would no longer protect web")]);
+    expect(findings.problems).toEqual([expect.stringContaining("Host and AllowIP would no longer apply to web")]);
   });
 
   it("finds the ports that the file leads to another target, or has closed", async () => {
