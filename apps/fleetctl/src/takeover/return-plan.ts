@@ -6,7 +6,7 @@ import { quoteShellWord } from "@keelson/types";
 import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { checkReturningGuards, checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
-import { checkImages, readDeployedImages } from "./deployed-images.ts";
+import { checkImages } from "./deployed-images.ts";
 import { checkLayers } from "./deployed-layers.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
@@ -58,7 +58,8 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const planned = [...copies.values()];
   const remaining = services.filter(({ phase }) => phase !== "destroying");
   await checkDeployed(context, situation.options, comparison, remaining, findings);
-  await checkImages(comparison, await readDeployedImages(context, project.name, services), findings);
+  const { images } = await context.services.call("listImages", {});
+  await checkImages(comparison, services, images, findings);
   checkReturningGuards(comparison, findings);
   await checkSettings(comparison, findings);
   await checkInlineFiles(comparison, findings);
