@@ -1,34 +1,23 @@
 // Finds our side of each of Docker's containers, for the way back. These functions are pure.
-import { resolve } from "node:path";
-import { locateCopy, nameAnonymousVolume, nameOf, nameSource, type Project } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
 import { type UnitOption, unnamedVolumePath } from "@keelson/unit";
-import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { isWithin } from "@keelson/volumes/copy";
 import type { DockerContainer } from "./inventory.ts";
 import { groupByService } from "./matching.ts";
 import { listMounts, type Replica, type ReplicaMount } from "./replicas.ts";
 
-type Named = Pick<Project, "name" | "directory">;
+interface UnitFile {
+  readonly name: string;
+  readonly options: readonly UnitOption[];
+}
 
-/** Returns the volumes of the cluster that stand for a container's mounts, by the paths that a deploy gives them. */
-function findMounts(project: Named, container: DockerContainer, index: number, stored: readonly string[]) {
-  const key = nameOf(container.service);
-  const mounts: ReplicaMount[] = [];
-  for (const { name, source, target, isVolume } of container.mounts) {
-    const relative = source && nameSource(container.directory ?? project.directory, source);
-    const candidates = [
-      isVolume ? `${VOLUME_DIRECTORY}/${name}` : undefined,
-      `${VOLUME_DIRECTORY}/${nameAnonymousVolume(project.name, key, target)}.${index}`,
-      unnamedVolumePath(`${serviceName(project.name, key)}@${index}.service`, target),
-      relative && locateCopy(project.name, relative),
-      source,
-      relative && resolve(project.directory, relative),
-    ];
-    const path = candidates.find((one) => one !== undefined && stored.includes(one));
-    if (path !== undefined) mounts.push({ target, kind: "data", path });
-  }
-  return mounts;
+interface Cluster {
+  readonly services: readonly Pick<ServiceEntity, "name" | "volumes">[];
+  readonly units: readonly UnitFile[];
+  /** What a deploy of the project's files would send. */
+  readonly definitions: readonly UnitFile[];
+  readonly volumes: readonly { readonly path: string }[];
 }
 
 /** Docker gives a volume of the image its own directory even inside a named volume, where we keep its files. */
@@ -44,25 +33,35 @@ function listInnerMounts(container: DockerContainer, ours: readonly ReplicaMount
 }
 
 /**
- * Returns a replica for each of Docker's containers. A unit says where its data is. A service that is stopped or
- * destroyed, or a job between its runs, has none, but its volumes are still in the cluster.
+ * A unit says where its data is. A service that is stopped or destroyed, or a job between its runs, has none, so its
+ * definition says where the next unit would look.
  */
+function listOwnMounts(cluster: Cluster, service: string, index: number, container: DockerContainer): ReplicaMount[] {
+  const name = `${service}@${index}.service`;
+  const known = [...cluster.volumes, ...cluster.services.flatMap(({ volumes = [] }) => volumes)];
+  const isStored = (mount: ReplicaMount) => known.some(({ path }) => mount.path && isWithin(mount.path, path));
+  const unit = cluster.units.find((one) => one.name === name);
+  const options = (unit ?? cluster.definitions.find((one) => one.name === service))?.options ?? [];
+  const declared = listMounts(options, name, []).filter(({ kind }) => kind !== "temporary");
+  // Without a unit, the service may never have run.
+  const used = declared.filter((mount) => unit !== undefined || mount.kind !== "data" || isStored(mount));
+  const ofImage = container.mounts.map(
+    ({ target }) => ({ target, kind: "data", path: unnamedVolumePath(name, target) }) as const,
+  );
+  return [...used, ...ofImage.filter(isStored)];
+}
+
+/** Returns a replica for each of Docker's containers. */
 export function listDeployedReplicas(
-  project: Named,
-  services: readonly Pick<ServiceEntity, "name" | "volumes">[],
-  units: readonly { readonly name: string; readonly options: readonly UnitOption[] }[],
+  project: string,
+  cluster: Cluster,
   containers: readonly DockerContainer[],
-  volumes: readonly { readonly path: string }[],
 ): Replica[] {
-  const stored = [...volumes, ...services.flatMap((service) => service.volumes ?? [])].map(({ path }) => path);
   const replicas: Replica[] = [];
   for (const [service, own] of groupByService(containers))
     for (const [i, container] of own.entries()) {
       const index = i + 1;
-      const unit = units.find(({ name }) => name === `${serviceName(project.name, service)}@${index}.service`);
-      const declared = unit === undefined ? [] : listMounts(unit.options, unit.name, []);
-      const known = declared.filter(({ kind }) => kind !== "temporary");
-      const mounts = [...known, ...findMounts(project, container, index, stored)];
+      const mounts = listOwnMounts(cluster, serviceName(project, service), index, container);
       const sent = container.mounts
         .filter(({ isVolume, isWritable }) => !isVolume && !isWritable)
         .filter(({ target }) => !mounts.some((one) => one.target === target))

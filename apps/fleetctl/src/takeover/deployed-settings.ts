@@ -4,42 +4,38 @@
 import { posix } from "node:path";
 import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";
-import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
-import { serviceName } from "@keelson/services/definition";
+import type { ChangesEntity } from "@keelson/services/client";
+import { type Definition, serviceName } from "@keelson/services/definition";
 import { formatErrorChain } from "@keelson/types";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { readOrigin } from "../deploy/origin.ts";
 import type { Context } from "../io.ts";
 import type { Findings } from "./findings.ts";
 import { checkSame, locateHere } from "./same-files.ts";
-import type { Comparison } from "./situation.ts";
+import type { Comparison, Return } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
-/** Returns what a deploy of the files would change in some services, apart from their images. */
-async function tryDeploy(context: Context, options: ProjectOptions, project: Project, own: readonly ServiceEntity[]) {
+/** Returns the services that a deploy of the files would send, but with the images that are deployed. */
+async function define(context: Context, options: ProjectOptions, project: Project): Promise<Definition[]> {
   const { io, env, client, services } = context;
   const host = { ...io, warn: () => {} };
-  const find = (key: string) => own.find(({ name }) => name === serviceName(project.name, nameOf(key)));
-  const targets = [...project.services.keys()].filter((key) => find(key) !== undefined);
-  if (targets.length === 0) return [];
+  const targets = [...project.services.keys()];
   const deployed = readProject(host, env, { ...options, targets, skipsDockerTools: true });
   const existing = await services.services();
   const origin = await readOrigin(context, deployed, existing, true);
-  const specs = await readComposeSpecs(deployed, () => client.machines(), existing, await client.features(), origin);
+  const features = await client.features();
   const { definitions } = await readDefinitions(host, [], {
     existing,
-    composeSpecs: specs.filter(({ stem }) => find(stem) !== undefined),
+    composeSpecs: await readComposeSpecs(deployed, () => client.machines(), existing, features, origin),
     image: undefined,
     isResolving: false,
-    findRunning: async (key) => {
-      const service = find(key);
-      const image = service?.image;
-      if (service === undefined || image === undefined) return undefined;
-      return { image, imageConfig: service.history.findLast((one) => one.image === image)?.imageConfig };
+    findRunning: async (key, name) => {
+      const service = existing.find((one) => one.name === serviceName(project.name, nameOf(key)));
+      const image = service?.image ?? name;
+      return { image, imageConfig: service?.history.findLast((one) => one.image === image)?.imageConfig };
     },
   });
-  const { changes } = await services.deploy({ services: definitions, isDryRun: true });
-  return changes;
+  return definitions;
 }
 
 /** Reports whether a change is more than the start of a service that is stopped or has failed. */
@@ -49,28 +45,35 @@ export function isDifferent({ kind, cause }: ChangesEntity["changes"][number], i
   return kind !== "unchanged" && kind !== "underway";
 }
 
-/** Refuses files that differ from what the cluster runs. */
+/** Refuses files that differ from what the cluster runs. Returns their services, or none if they cannot be read. */
 export async function checkDeployed(
-  context: Context,
-  options: ProjectOptions,
-  { project, forgetData }: Comparison,
-  services: readonly ServiceEntity[],
+  { context, options, project, services, forgetData }: Return,
   findings: Findings,
-): Promise<void> {
+): Promise<Definition[]> {
   const consent = `${project.name}:settings`;
-  if (forgetData.includes(consent)) return;
-  const remedy = `Docker would start with these files, so get the ones that were deployed, with the same variables, or deploy these first. To use them anyway, add --forget-data ${consent}`;
+  const refuse = (problem: string) => {
+    if (forgetData.includes(consent)) return;
+    findings.refuse(
+      `${problem}. Docker would start with these files, so get the ones that were deployed, with the same variables, or deploy these first. To use them anyway, add --forget-data ${consent}`,
+    );
+  };
   const isStopped = (service: string) => services.some(({ name, stopped }) => name === service && stopped);
+  const isDeployed = ({ name }: Definition) => services.some((one) => one.name === name && one.phase !== "destroying");
+  let definitions: Definition[] = [];
   try {
-    const planned = await tryDeploy(context, options, project, services);
-    const changes = planned.filter((change) => isDifferent(change, isStopped(change.name)));
+    definitions = await define(context, options, project);
+    const deployed = definitions.filter(isDeployed);
+    if (deployed.length === 0) return definitions;
+    const planned = await context.services.deploy({ services: deployed, isDryRun: true });
+    const changes = planned.changes.filter((change) => isDifferent(change, isStopped(change.name)));
     const list = changes.map(({ name, cause }) => `${name} (${cause})`).join(", ");
-    if (list !== "") findings.refuse(`a deploy of the files here would change ${list}. ${remedy}`);
+    if (list !== "") refuse(`a deploy of the files here would change ${list}`);
   } catch (error) {
     context.io.signal.throwIfAborted();
     const reasons = formatErrorChain(error).replaceAll("\n", "; ");
-    findings.refuse(`the files here cannot be compared with what is deployed: ${reasons}. ${remedy}`);
+    refuse(`the files here cannot be compared with what is deployed: ${reasons}`);
   }
+  return definitions;
 }
 
 /** Returns the files from which Compose takes services, variables, secrets and configs. */

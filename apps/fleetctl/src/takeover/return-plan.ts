@@ -34,7 +34,9 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const { volumes } = await context.services.call("listVolumes", {});
   const stored = volumes.filter(({ state }) => state !== "removed");
   const units = await context.client.units();
-  const replicas = listDeployedReplicas(project, services, units, docker.containers, stored);
+  const definitions = await checkDeployed(situation, findings);
+  const cluster = { services, units, definitions, volumes: stored };
+  const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
   if (running !== undefined)
@@ -56,8 +58,6 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
     await checkLinks(comparison, pair, findings);
   }
   const planned = [...copies.values()];
-  const remaining = services.filter(({ phase }) => phase !== "destroying");
-  await checkDeployed(context, situation.options, comparison, remaining, findings);
   const { images } = await context.services.call("listImages", {});
   await checkImages(comparison, services, images, findings);
   checkReturningGuards(comparison, findings);
