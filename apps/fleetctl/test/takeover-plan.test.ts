@@ -223,6 +223,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await plan(container, ours);
   });
 
+  it("refuses to leave a writable directory such as /var/log/shop on the old server, even if both have it", async () => {
+    const mounts = [mountOf(`${root}/uploads`, "/audit")];
+    const ours = [{ target: "/audit", kind: "machine", path: `${root}/uploads` } as const];
+    await plan({ mounts }, ours);
+    address = "old.example.com";
+    await expect(plan({ mounts }, ours)).rejects.toThrow("belongs to each server and is not copied");
+    await plan({ mounts }, ours, { forgetData: [`${root}/uploads`] });
+  });
+
   it("refuses host-gateway if the project leaves its server", async () => {
     await write("compose.yaml", 'name: shop\nservices: {web: {image: web, extra_hosts: ["db:host-gateway"]}}');
     await plan({}, []);

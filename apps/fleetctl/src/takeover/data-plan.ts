@@ -21,7 +21,7 @@ import {
 } from "./matching.ts";
 import { hasFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups } from "./record.ts";
-import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
+import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -41,6 +41,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   const { copies, inPlace } = await planPairs(situation, pairs, findings);
   await checkReadFiles(situation, pairs, findings);
   await checkShared(situation, pairs, findings);
+  await checkServerDirectories(situation, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
   checkVolumesByPath(situation, inPlace, findings);
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);

@@ -15,7 +15,7 @@ import { checkOwnHostNames } from "./identity.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, probe } from "./paths.ts";
-import { checkLinks, checkReadFiles, checkShared } from "./same-files.ts";
+import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import type { Return } from "./situation.ts";
 import {
@@ -73,6 +73,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const leaving = planned.map(({ from, link }) => link ?? from);
   checkSharedPaths(services, units, leaving, situation.forgetData, findings);
   await checkShared(comparison, pairs, findings);
+  await checkServerDirectories(comparison, findings);
   await checkOwnHostNames(comparison, findings);
   for (const { name, from } of earlier)
     if ((await probe(THIS_MACHINE, from)).kind === "missing")

@@ -13,6 +13,9 @@ import type { Comparison } from "./situation.ts";
 /** Further paths that describe each server, and so differ between two of them. */
 const OF_SERVER = /^\/(?:var\/log|etc\/(?:timezone|hostname|os-release)|var\/lib\/docker)(?:\/|$)/;
 
+/** Devices, sockets and settings, which files often mount without `:ro`. */
+const NEVER_DATA = /^\/(?:$|(?:dev|proc|sys|run|var\/run|etc|lib\/modules)(?:\/|$))/;
+
 /** Returns the path in the project here that corresponds to a path in Docker's project. */
 export const locateHere = (project: Project, { directory }: DockerContainer, path: string): string =>
   directory === undefined ? path : posix.resolve(project.directory, posix.relative(directory, path));
@@ -88,4 +91,19 @@ export async function checkShared({ site }: Comparison, pairs: readonly Pair[], 
       );
     }
   }
+}
+
+/** The files of logs, caches and programs belong to each server, so neither direction copies them. */
+export async function checkServerDirectories(comparison: Comparison, findings: Findings): Promise<void> {
+  const { site, docker, replicas, forgetData } = comparison;
+  if (site.address === undefined) return;
+  for (const { container, replica } of listSuccessions(replicas, docker.containers))
+    for (const { source, target, isWritable } of container.mounts) {
+      if (source === undefined || !isWritable || NEVER_DATA.test(source) || forgetData.includes(source)) continue;
+      if (replica.mounts.find((one) => one.target === target)?.kind !== "machine") continue;
+      if ((await probe(site.docker, source)).kind === "other") continue;
+      findings.refuse(
+        `${container.name} can write to ${source}, which belongs to each server and is not copied. If that is data, move it to a place such as /srv first. Otherwise add --forget-data ${quoteShellWord(source)}`,
+      );
+    }
 }
