@@ -232,6 +232,21 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await plan({ mounts }, ours, { forgetData: [`${root}/uploads`] });
   });
 
+  it("refuses to leave the data of an inactive profile behind, until the user names it", async () => {
+    const tool = '{image: tool, profiles: [tools], volumes: ["ca:/ca", "./uploads:/keys", "./site.conf:/conf:ro"]}';
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web}, tool: ${tool}}\nvolumes: {ca: {}}`);
+    const docker = {
+      containers: [containerOf("web")],
+      others: [],
+      volumes: new Map([["shop_ca", `${root}/docker/db`]]),
+    };
+    await expect(plan({}, [], { docker })).rejects.toThrow(/^shop_ca would stay with Docker.*$/);
+    const forgetData = ["shop_ca"];
+    expect((await plan({}, [], { docker, forgetData })).steps).toEqual(["leave shop_ca of tool with Docker"]);
+    address = "old.example.com";
+    await expect(plan({}, [], { docker, forgetData })).rejects.toThrow(/^\S+\/uploads would stay with Docker.*$/);
+  });
+
   it("refuses host-gateway if the project leaves its server", async () => {
     await write("compose.yaml", 'name: shop\nservices: {web: {image: web, extra_hosts: ["db:host-gateway"]}}');
     await plan({}, []);

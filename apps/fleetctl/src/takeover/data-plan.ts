@@ -8,6 +8,7 @@ import { isBelow, isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
 import { placeCopy } from "./disks.ts";
 import type { Findings } from "./findings.ts";
+import { checkInactiveServices } from "./inactive-services.ts";
 import { isInDataRoot } from "./inventory.ts";
 import {
   isOnlyRead,
@@ -42,6 +43,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   await checkReadFiles(situation, pairs, findings);
   await checkShared(situation, pairs, findings);
   await checkServerDirectories(situation, findings);
+  await checkInactiveServices(situation, pairs, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
   checkVolumesByPath(situation, inPlace, findings);
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
