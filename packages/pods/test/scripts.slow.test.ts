@@ -81,6 +81,20 @@ it.skipIf(!isRoot)("rt-forward removes Docker's saved rules for the ports of a t
   expect(await shell(work.path, script, "--net")).toBe("3 4 5\n");
 });
 
+it.skipIf(!isRoot)("rt-forward removes the saved ports of containers that are gone, even if no pod runs", async () => {
+  await using work = await tempDir("saved");
+  const script = `. $S/rt-forward; ON_MACHINE=; mkdir -p /var/lib/rkt/takeovers /run/rkt/net/running
+    nat() { iptables -t nat "$@"; }; nat -N DOCKER; nat -N CNI-HOSTPORT-DNAT
+    for n in 18 19; do ip link add br-$n up type bridge; ip address add 172.$n.0.1/16 dev br-$n; done
+    ip link add container master br-18 type veth
+    for n in 18 19 20; do nat -A DOCKER -p tcp --dport $n -j DNAT --to-destination 172.$n.0.2:$n; done
+    publish() { nat -N CNI-$2; nat -A CNI-HOSTPORT-DNAT -m comment --comment "dnat name: \\"$1\\" id: \\"$2\\"" -j CNI-$2; }
+    publish fleet.shop running; publish fleet.shop gone; publish podman foreign
+    drop_ports_of_pods; drop_dead_ports_of_docker
+    nat -S DOCKER | sed -n 's/.*://p'; nat -S CNI-HOSTPORT-DNAT | sed -n 's/.*-j CNI-//p'`;
+  expect(await shell(work.path, script, "--net")).toBe("18\nrunning\nforeign\n");
+});
+
 it.skipIf(!isRoot)("rt-forward keeps a pod of a takeover apart from Docker's networks until it stops", async () => {
   await using work = await tempDir("isolation");
   const script = `. $S/rt-forward; ON_MACHINE=; net=/run/pod/net/0-fleet.shop; mkdir -p $net /var/lib/rkt/takeovers
