@@ -479,6 +479,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, ours, { docker })).rejects.toThrow("Mount the volume by its name");
   });
 
+  it("refuses a link into one of Docker's volumes", async () => {
+    await write("docker/volumes/db/_data/rows", "data");
+    await symlink(`${root}/docker/volumes/db/_data`, `${root}/link`);
+    const containers = [containerOf("web", { mounts: [mountOf(`${root}/link`, "/db")] })];
+    const docker = { containers, others: [], volumes: new Map([["db", `${root}/docker/volumes/db/_data`]]) };
+    await expect(plan({}, [dataAt("/db", "link")], { docker })).rejects.toThrow("disappear with Docker");
+  });
+
   it("refuses a directory that was moved away under a running container", async () => {
     const mounts = [mountOf(`${root}/gone`, "/a")];
     await expect(plan({ mounts }, [dataAt("/a", "gone")])).rejects.toThrow("was moved or deleted");

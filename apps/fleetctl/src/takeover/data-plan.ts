@@ -45,7 +45,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   await checkServerDirectories(situation, findings);
   await checkInactiveServices(situation, pairs, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
-  checkVolumesByPath(situation, inPlace, findings);
+  await checkVolumesByPath(situation, inPlace, findings);
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
   for (const other of others) await judgeOther(situation, other, findings);
   for (const rivals of conflicts)
@@ -96,13 +96,15 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
 }
 
 /** Refuses to use a directory in place if it has files of Docker's volumes. */
-function checkVolumesByPath({ docker }: Situation, inPlace: readonly Pair[], findings: Findings): void {
+async function checkVolumesByPath({ site, docker }: Situation, inPlace: readonly Pair[], findings: Findings) {
   const ofVolumes = [...docker.volumes.values()].filter((path) => path !== undefined).filter(isInDataRoot);
-  for (const { name, ofDocker } of inPlace)
-    if (ofVolumes.some((path) => overlap(path, ofDocker)))
+  for (const { name, ofDocker } of inPlace) {
+    const real = (await probe(site.docker, ofDocker)).path;
+    if (ofVolumes.some((path) => overlap(path, ofDocker) || overlap(path, real)))
       findings.refuse(
         `${name} is mounted by its path, but has files of Docker's volumes, which disappear with Docker. Mount the volume by its name, and run docker compose up -d`,
       );
+  }
 }
 
 /** Refuses if a container would keep reading Docker's side of a copy after the takeover. */
