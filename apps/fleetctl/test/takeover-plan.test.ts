@@ -15,6 +15,7 @@ import type { Process } from "../src/takeover/inspected.ts";
 import type { DockerContainer } from "../src/takeover/inventory.ts";
 import { listLayerFiles } from "../src/takeover/loose-files.ts";
 import { listOriginPaths } from "../src/takeover/origin.ts";
+import { checkOtherProjects } from "../src/takeover/other-projects.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import { planCopy } from "../src/takeover/return-plan.ts";
@@ -245,6 +246,21 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect((await plan({}, [], { docker, forgetData })).steps).toEqual(["leave shop_ca of tool with Docker"]);
     address = "old.example.com";
     await expect(plan({}, [], { docker, forgetData })).rejects.toThrow(/^\S+\/uploads would stay with Docker.*$/);
+  });
+
+  it.for([
+    ["/var/lib/rkt/projects/shop/_parent/media", "/srv/media", "would become a private copy"],
+    ["/srv/media", "/var/lib/rkt/projects/tv/_parent/media", "whose takeover has moved /srv/media"],
+    ["/srv/media", "/srv/media", undefined],
+  ] as const)("checks that %s and another project's %s stay one directory", ([ofKeelson, to, problem]) => {
+    address = "old.example.com";
+    const others = [containerOf("tv", { isRunning: false, mounts: [mountOf("/srv/media/films", "/films")] })];
+    const situation = describeSituation({}, [], { docker: { containers: [], others, volumes: new Map() } });
+    const copies = [{ name: "/srv/media", from: "/srv/media", to, isFile: false }];
+    const record = { version: 1, phase: "done", address, containers: [], copies, paths: [], services: [] } as const;
+    const findings = new Findings();
+    checkOtherProjects(situation, [{ name: "/srv/media", ofDocker: "/srv/media", ofKeelson }], [record], findings);
+    expect(findings.problems).toEqual(problem === undefined ? [] : [expect.stringContaining(problem)]);
   });
 
   it("refuses host-gateway if the project leaves its server", async () => {

@@ -20,8 +20,9 @@ import {
   type OtherMount,
   type Pair,
 } from "./matching.ts";
+import { checkOtherProjects } from "./other-projects.ts";
 import { hasFiles, type Probe, probe } from "./paths.ts";
-import { locateBackups } from "./record.ts";
+import { locateBackups, readRecords } from "./record.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
@@ -42,6 +43,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   const { copies, inPlace } = await planPairs(situation, pairs, findings);
   await checkReadFiles(situation, pairs, findings);
   await checkShared(situation, pairs, findings);
+  checkOtherProjects(situation, pairs, await readRecords(), findings);
   await checkServerDirectories(situation, findings);
   await checkInactiveServices(situation, pairs, findings);
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);

@@ -137,9 +137,14 @@ export function listWriters(containers: readonly DockerContainer[], pairs: reado
   return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(canWrite));
 }
 
+/** Returns the containers that mount a part of some paths, even if they are stopped. */
+export function listUsers(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
+  return containers.filter(({ mounts }) => mounts.some((mount) => touches(mount, sources)));
+}
+
 /** Returns the running containers that would go on reading Docker's side of some copies. */
 export function listReaders(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
-  return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some((mount) => touches(mount, sources)));
+  return listUsers(containers, sources).filter(({ isRunning }) => isRunning);
 }
 
 /** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */

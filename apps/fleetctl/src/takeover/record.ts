@@ -1,7 +1,7 @@
 // What a takeover has done so far. A repeated command goes on from here, even after a power cut.
-import { rm } from "node:fs/promises";
+import { readdir, rm } from "node:fs/promises";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
-import { readOptional } from "@keelson/host/optional";
+import { ignoreMissing, readOptional } from "@keelson/host/optional";
 import type { OriginEntity } from "@keelson/services/client";
 import { parseJsonObject } from "@keelson/types";
 import { CommandError } from "../io.ts";
@@ -50,6 +50,14 @@ export async function readRecord(project: string): Promise<TakeoverRecord | unde
   const record = parseJsonObject(text);
   if (record?.["version"] === 1) return record as unknown as TakeoverRecord;
   throw new CommandError(`${locateRecord(project)} is damaged, or a later release of fleetctl has written it`);
+}
+
+/** Returns the records of all projects. @throws CommandError */
+export async function readRecords(): Promise<TakeoverRecord[]> {
+  const files = (await readdir(DIRECTORY).catch(ignoreMissing)) ?? [];
+  const projects = files.filter((file) => file.endsWith(".json")).map((file) => file.slice(0, -".json".length));
+  const records = await Promise.all(projects.map(readRecord));
+  return records.filter((record) => record !== undefined);
 }
 
 export async function saveRecord(project: string, record: TakeoverRecord): Promise<void> {
