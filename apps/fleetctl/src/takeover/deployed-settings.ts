@@ -2,7 +2,7 @@
 // revoked password. So the files here are compared with the cluster, and Docker's containers and files with the files
 // here.
 import { posix } from "node:path";
-import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
+import { nameOf, type Project } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";
 import type { ChangesEntity } from "@keelson/services/client";
 import { type Definition, serviceName } from "@keelson/services/definition";
@@ -15,18 +15,19 @@ import { checkSame, locateHere } from "./same-files.ts";
 import type { Comparison, Return } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
-/** Returns the services that a deploy of the files would send, but with the images that are deployed. */
-async function define(context: Context, options: ProjectOptions, project: Project): Promise<Definition[]> {
+/** Returns what a deploy of the files would send for some services, but with the images that are deployed. */
+async function define({ context, options, project }: Return, targets: readonly string[]): Promise<Definition[]> {
+  if (targets.length === 0) return [];
   const { io, env, client, services } = context;
   const host = { ...io, warn: () => {} };
-  const targets = [...project.services.keys()];
   const deployed = readProject(host, env, { ...options, targets, skipsDockerTools: true });
   const existing = await services.services();
   const origin = await readOrigin(context, deployed, existing, true);
   const features = await client.features();
+  const specs = await readComposeSpecs(deployed, () => client.machines(), existing, features, origin);
   const { definitions } = await readDefinitions(host, [], {
     existing,
-    composeSpecs: await readComposeSpecs(deployed, () => client.machines(), existing, features, origin),
+    composeSpecs: specs.filter(({ stem }) => targets.some((key) => nameOf(key) === nameOf(stem))),
     image: undefined,
     isResolving: false,
     findRunning: async (key, name) => {
@@ -46,10 +47,8 @@ export function isDifferent({ kind, cause }: ChangesEntity["changes"][number], i
 }
 
 /** Refuses files that differ from what the cluster runs. Returns their services, or none if they cannot be read. */
-export async function checkDeployed(
-  { context, options, project, services, forgetData }: Return,
-  findings: Findings,
-): Promise<Definition[]> {
+export async function checkDeployed(situation: Return, findings: Findings): Promise<Definition[]> {
+  const { context, project, docker, services, forgetData } = situation;
   const consent = `${project.name}:settings`;
   const refuse = (problem: string) => {
     if (forgetData.includes(consent)) return;
@@ -58,11 +57,15 @@ export async function checkDeployed(
     );
   };
   const isStopped = (service: string) => services.some(({ name, stopped }) => name === service && stopped);
-  const isDeployed = ({ name }: Definition) => services.some((one) => one.name === name && one.phase !== "destroying");
-  let definitions: Definition[] = [];
+  const isDeployed = (key: string) =>
+    services.some(({ name, phase }) => name === serviceName(project.name, nameOf(key)) && phase !== "destroying");
+  const keys = [...project.services.keys()];
+  const absent = keys.filter((key) => !isDeployed(key) && docker.containers.some(({ service }) => service === key));
+  const definitions: Definition[] = [];
   try {
-    definitions = await define(context, options, project);
-    const deployed = definitions.filter(isDeployed);
+    // They are read apart, because services with the same image name would get the same image.
+    const deployed = await define(situation, keys.filter(isDeployed));
+    definitions.push(...deployed, ...(await define(situation, absent)));
     if (deployed.length === 0) return definitions;
     const planned = await context.services.deploy({ services: deployed, isDryRun: true });
     const changes = planned.changes.filter((change) => isDifferent(change, isStopped(change.name)));
