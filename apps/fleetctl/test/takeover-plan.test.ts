@@ -370,14 +370,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   it("finds the ports that the file leads to another target, or has closed", async () => {
     await write(
       "compose.yaml",
-      'services: {web: {image: web, ports: ["80:81", "53:53/udp", "90-91:70-71", "127.0.0.1:22:22"]}}',
+      'services: {web: {image: web, ports: ["80:81", "53:53/udp", "90-91:70-71", "127.0.0.1:22:22", "10.0.0.1:25:25"]}}',
     );
     const service = openProject().services.get("web");
     assert(service !== undefined, "the file has that service");
     const portOf = (port: number, target: number) => ({ address: "0.0.0.0", port, target, protocol: "tcp" });
-    const ports = [portOf(80, 80), portOf(53, 54), portOf(90, 71), portOf(91, 71), portOf(22, 22)];
+    const ports = [portOf(80, 80), portOf(53, 54), portOf(90, 71), portOf(91, 71), portOf(22, 22), portOf(25, 25)];
     expect(listRetargetedPorts(service, ports)).toEqual([80, 90]);
-    expect(listClosedPorts(service, ports)).toEqual([53, 22]);
+    expect(listClosedPorts(service, ports)).toEqual([53, 22, 25]);
   });
 
   it("leaves it to Docker Compose to stop a container with a pre_stop hook", async () => {

@@ -39,9 +39,11 @@ export function listRetargetedPorts(service: Service, ports: readonly DockerPort
   return listNumbers(ports.filter(isRetargeted));
 }
 
-/** Returns the public ports that the file does not have, or has only on loopback. */
+/** Returns the public ports that the file does not have, or has only on loopback or on a part of their addresses. */
 export function listClosedPorts(service: Service, ports: readonly DockerPort[]): number[] {
-  const isClosed = (port: DockerPort) =>
-    findEntries(service, port).every(({ address }) => address !== undefined && isLoopback(address));
+  const isEverywhere = (address = "0.0.0.0") => address === "0.0.0.0" || address === "::";
+  const opens = (given: string | undefined, { address }: DockerPort) =>
+    isEverywhere(given) || (!isEverywhere(address) && given !== undefined && !isLoopback(given));
+  const isClosed = (port: DockerPort) => !findEntries(service, port).some(({ address }) => opens(address, port));
   return listNumbers(ports.filter((port) => !isLoopback(port.address) && isClosed(port)));
 }

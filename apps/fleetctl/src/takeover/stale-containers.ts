@@ -75,7 +75,7 @@ export function checkClosedPorts({ project, docker }: Comparison, findings: Find
     if (definition === undefined || isOneOff) continue;
     for (const port of listClosedPorts(definition, ports))
       findings.refuse(
-        `${name} would open port ${port} to other hosts, but the files here do not. Copy them to Docker's directory, and run docker compose create --force-recreate`,
+        `${name} would open port ${port} to more hosts than the files here do. Copy them to Docker's directory, and run docker compose create --force-recreate`,
       );
   }
 }
