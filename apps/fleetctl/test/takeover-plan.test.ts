@@ -1,5 +1,5 @@
 // The plan of a takeover, on real directories. Docker's containers are made up.
-import { chmod, mkdir, mkdtempDisposable, realpath, symlink, utimes, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtempDisposable, readdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
@@ -353,6 +353,18 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toEqual([]);
     checkFileServers(describeSituation({ mounts: [mountOf("db", "/db")] }, ours), findings);
     expect(findings.problems).toEqual([expect.stringContaining("docker volume rm db")]);
+  });
+
+  it("copies nothing back to a directory that both servers mount", async () => {
+    address = "old.example.com";
+    await write("other/photo", "data");
+    const planFrom = (name: string) => {
+      const pair = { name: `${root}/uploads`, ofDocker: `${root}/uploads`, ofKeelson: `${root}/${name}` };
+      return planCopy(describeSituation({}, []), pair, new Findings());
+    };
+    expect(await planFrom("uploads")).toBeUndefined();
+    expect(await planFrom("other")).toMatchObject({ from: `${root}/other` });
+    expect(await readdir(`${root}/uploads`)).toEqual(["photo"]);
   });
 
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {

@@ -1,4 +1,6 @@
 // Looks at directories and files on either computer.
+import { randomUUID } from "node:crypto";
+import { posix } from "node:path";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 
 export interface Probe {
@@ -51,4 +53,20 @@ export async function hasSameFiles(
 ): Promise<boolean> {
   const options = [isBulk ? "256k" : "1024G", isMounted ? "owners" : ""];
   return (await docker.run(CHECKSUM, [theirs, ...options])) === (await THIS_MACHINE.run(CHECKSUM, [ours, ...options]));
+}
+
+/**
+ * Reports whether a path of Docker's computer and one of this machine are the same, as on a file server that both have
+ * mounted. It finds out by creating a file here for a moment. @throws CommandError
+ */
+export async function isSharedWith(docker: Computer, theirs: Probe, ours: Probe): Promise<boolean> {
+  if (theirs.kind !== ours.kind || ours.kind === "missing" || ours.kind === "other") return false;
+  const suffix = `.keelson-${randomUUID()}`;
+  const locate = ({ kind, path }: Probe) => (kind === "file" ? path + suffix : posix.join(path, suffix));
+  await THIS_MACHINE.run('touch "$1"', [locate(ours)]);
+  try {
+    return (await probe(docker, locate(theirs))).kind === "file";
+  } finally {
+    await THIS_MACHINE.run('rm "$1"', [locate(ours)]);
+  }
 }

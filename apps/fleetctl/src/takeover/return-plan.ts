@@ -14,7 +14,7 @@ import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
-import { hasFiles, probe } from "./paths.ts";
+import { hasFiles, isSharedWith, probe } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import type { Return } from "./situation.ts";
@@ -148,7 +148,9 @@ export async function planCopy(
       `${ofKeelson} is missing or empty, so Docker might start without the current data. If its disk is not mounted, mount it. If the data is lost, restore it. To go on without it, add --forget-data ${quoteShellWord(ofKeelson)}`,
     );
   if (isHere && from.path === to.path) return undefined;
-  if (isHere && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)))
+  const isOfHost = !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY));
+  if (!isHere && isOfHost && (await isSharedWith(site.docker, to, from))) return undefined;
+  if (isHere && isOfHost)
     findings.refuse(
       `Docker would mount ${ofDocker}, but the data is in ${ofKeelson}. Run docker compose create in the project's original directory`,
     );
