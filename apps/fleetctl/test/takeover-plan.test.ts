@@ -18,7 +18,7 @@ import { listOriginPaths } from "../src/takeover/origin.ts";
 import { checkOtherProjects } from "../src/takeover/other-projects.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
-import { planCopy } from "../src/takeover/return-plan.ts";
+import { checkOwnFiles, planCopy } from "../src/takeover/return-plan.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
@@ -365,6 +365,20 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(await planFrom("uploads")).toBeUndefined();
     expect(await planFrom("other")).toMatchObject({ from: `${root}/other` });
     expect(await readdir(`${root}/uploads`)).toEqual(["photo"]);
+  });
+
+  it("refuses to replace a directory that has not come from Docker, unless it has the same files", async () => {
+    const pair = { name: `${root}/uploads`, ofDocker: `${root}/uploads`, ofKeelson: `${root}/copy` };
+    const listProblems = async (takenOver: readonly string[]) => {
+      const findings = new Findings();
+      await checkOwnFiles({ ...describeSituation({}, []), takenOver }, pair, findings);
+      return findings.problems;
+    };
+    await write("copy/photo", "data");
+    expect(await listProblems([])).toEqual([]);
+    await write("uploads/dump", "written by a job");
+    expect(await listProblems([])).toEqual([expect.stringContaining("has other files that may be newer")]);
+    expect(await listProblems([pair.ofKeelson])).toEqual([]);
   });
 
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {

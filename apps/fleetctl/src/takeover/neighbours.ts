@@ -27,7 +27,7 @@ export function checkSharedNetworks(
 /**
  * Refuses if a unit of another project mounts data that goes to Docker, even if it only reads it.
  * @param own the services of the project
- * @param paths what is copied, and then set aside
+ * @param paths what the way back sets aside or replaces
  */
 export function checkSharedPaths(
   own: readonly Pick<Service, "name">[],

@@ -14,7 +14,7 @@ import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
-import { hasFiles, isSharedWith, probe } from "./paths.ts";
+import { hasFiles, hasSameFiles, isSharedWith, probe } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSettings } from "./settings.ts";
 import type { Return } from "./situation.ts";
@@ -56,6 +56,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
     if (copy === undefined) continue;
     copies.set(copy.from, copy);
     await checkLinks(comparison, pair, findings);
+    if (!earlier.some(({ to }) => to === copy.to)) await checkOwnFiles(situation, pair, findings);
   }
   const planned = [...copies.values()];
   const { images } = await context.services.call("listImages", {});
@@ -71,7 +72,8 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   checkClosedPorts(comparison, findings);
   checkSharedNetworks(project.name, await context.services.services(), situation.forgetData, findings);
   const leaving = planned.map(({ from, link }) => link ?? from);
-  checkSharedPaths(services, units, leaving, situation.forgetData, findings);
+  const replaced = site.address === undefined ? planned.map(({ to }) => to) : [];
+  checkSharedPaths(services, units, [...leaving, ...replaced], situation.forgetData, findings);
   await checkShared(comparison, pairs, findings);
   await checkServerDirectories(comparison, findings);
   await checkOwnHostNames(comparison, findings);
@@ -81,6 +83,21 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   checkDestinations(planned, findings);
   findings.check();
   return planned;
+}
+
+/** A directory that was added after the takeover has gone its own way on each side, so either may have newer files. */
+export async function checkOwnFiles(
+  { site, takenOver, forgetData }: Pick<Return, "site" | "takenOver" | "forgetData">,
+  { name, ofDocker, ofKeelson }: Pair,
+  findings: Findings,
+): Promise<void> {
+  const isVolume = !name.startsWith("/");
+  if (isVolume || takenOver.some((path) => isWithin(ofKeelson, path)) || forgetData.includes(name)) return;
+  if (!hasFiles(await probe(site.docker, ofDocker))) return;
+  if (await hasSameFiles(site.docker, ofDocker, ofKeelson, { isBulk: true })) return;
+  findings.refuse(
+    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
+  );
 }
 
 /** One copy would replace another that goes to the same place. */
