@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { nameVolume } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
 import { quoteShellWord } from "@keelson/types";
-import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { isWithin, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { checkReturningGuards, checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { checkImages } from "./deployed-images.ts";
@@ -109,10 +109,11 @@ function checkDestinations(copies: readonly Copy[], findings: Findings): void {
       );
 }
 
-/** Reports whether the takeover has copied data to a path, or the file names it as a volume. */
+/** Reports whether the takeover has copied data to a path, or it is one of the project's copies or named volumes. */
 function isOfProject({ site, project, takenOver }: Return, path: string): boolean {
   const isUsedInPlace = site.address === undefined && !isWithin(path, posix.dirname(VOLUME_DIRECTORY));
   if (takenOver.includes(path)) return !isUsedInPlace;
+  if (isWithin(path, `${PROJECT_DIRECTORY}/${project.name}`)) return true;
   const definitions = project.root.peek("volumes")?.fields ?? [];
   return [...definitions].some(([key, node]) => path === `${VOLUME_DIRECTORY}/${nameVolume(project.name, key, node)}`);
 }
@@ -142,7 +143,7 @@ function checkVolumes(
   for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
-    else if (!hasPlace(path) && !isUsedInPlace(path))
+    else if (!hasPlace(path) && !isUsedInPlace(path) && !unused.some((one) => one.path === path))
       findings.refuse(
         `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
       );
