@@ -233,7 +233,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await plan({ mounts }, ours, { forgetData: [`${root}/uploads`] });
   });
 
-  it("refuses to leave the data of an inactive profile behind, until the user names it", async () => {
+  it("uses the data of an inactive profile in place, or refuses to leave it behind", async () => {
     const tool = '{image: tool, profiles: [tools], volumes: ["ca:/ca", "./uploads:/keys", "./site.conf:/conf:ro"]}';
     await write("compose.yaml", `name: shop\nservices: {web: {image: web}, tool: ${tool}}\nvolumes: {ca: {}}`);
     const docker = {
@@ -244,6 +244,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, [], { docker })).rejects.toThrow(/^shop_ca would stay with Docker.*$/);
     const forgetData = ["shop_ca"];
     expect((await plan({}, [], { docker, forgetData })).steps).toEqual(["leave shop_ca of tool with Docker"]);
+    const { paths } = listOriginPaths(openProject(), docker.containers, false);
+    expect(paths).toEqual([{ source: "./uploads", path: `${root}/uploads` }]);
     address = "old.example.com";
     await expect(plan({}, [], { docker, forgetData })).rejects.toThrow(/^\S+\/uploads would stay with Docker.*$/);
   });

@@ -1,12 +1,35 @@
 // A service in a profile may have data but no container, as after `docker compose run --rm`.
+import { existsSync } from "node:fs";
 import { posix } from "node:path";
-import { nameVolume, OF_MACHINE } from "@keelson/compose";
+import { nameVolume, OF_MACHINE, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { isWithin } from "@keelson/volumes/copy";
 import type { Findings } from "./findings.ts";
+import type { DockerContainer } from "./inventory.ts";
 import type { Pair } from "./matching.ts";
 import { hasFiles, probe } from "./paths.ts";
 import type { Comparison, Service } from "./situation.ts";
+
+/** Returns the entries of `volumes` of the services whose profiles are not active, each with its service. */
+function listInactiveMounts({ root, services }: Project): { key: string; mount: Service }[] {
+  const inactive = [...(root.peek("services")?.fields ?? [])].filter(([key]) => !services.has(key));
+  return inactive.flatMap(([key, service]) => (service.peek("volumes")?.items ?? []).map((mount) => ({ key, mount })));
+}
+
+/** Returns Docker's path of a writable directory or file of the host. */
+function locateWritable(project: Project, containers: readonly DockerContainer[], mount: Service): string | undefined {
+  const source = mount.peek("source");
+  if (source === undefined || mount.peek("type")?.text !== "bind") return undefined;
+  if (mount.peek("read_only")?.isTrue || OF_MACHINE.test(source.text)) return undefined;
+  const relative = posix.isAbsolute(source.text) ? source.text : posix.relative(project.directory, source.filePath);
+  return posix.resolve(containers[0]?.directory ?? project.directory, relative);
+}
+
+/** Returns the paths of this machine that such services write to. They stay in place, like those of the others. */
+export function listInactivePaths(project: Project, containers: readonly DockerContainer[]): string[] {
+  const paths = listInactiveMounts(project).map(({ mount }) => locateWritable(project, containers, mount));
+  return paths.filter((path) => path !== undefined).filter((path) => existsSync(path));
+}
 
 /** Returns the name and Docker's path of an entry of `volumes`, unless its files stay in use or hold no data. */
 function locateData({ site, project, docker }: Comparison, mount: Service) {
@@ -18,26 +41,21 @@ function locateData({ site, project, docker }: Comparison, mount: Service) {
     const name = nameVolume(container.project ?? project.name, source.text, definition);
     return { name, path: docker.volumes.get(name) };
   }
-  if (site.address === undefined || mount.peek("read_only")?.isTrue || OF_MACHINE.test(source.text)) return undefined;
-  const relative = posix.isAbsolute(source.text) ? source.text : posix.relative(project.directory, source.filePath);
-  const path = posix.resolve(container.directory ?? project.directory, relative);
+  const path = site.address === undefined ? undefined : locateWritable(project, docker.containers, mount);
   return { name: path, path };
 }
 
 /** Refuses to leave behind the data of the services whose profiles are not active. */
 export async function checkInactiveServices(comparison: Comparison, pairs: readonly Pair[], findings: Findings) {
   const { site, project, forgetData } = comparison;
-  for (const [key, service] of project.root.peek("services")?.fields ?? []) {
-    if (project.services.has(key)) continue;
-    for (const mount of service.peek("volumes")?.items ?? []) {
-      const { name, path } = locateData(comparison, mount) ?? {};
-      if (name === undefined || path === undefined) continue;
-      if (pairs.some(({ ofDocker }) => isWithin(path, ofDocker)) || !hasFiles(await probe(site.docker, path))) continue;
-      if (forgetData.includes(name)) findings.plan(`leave ${name} of ${key} with Docker`);
-      else
-        findings.refuse(
-          `${name} would stay with Docker, because only ${key} uses it, whose profile is not active. To bring that service along, add its --profile here and to docker compose create. Otherwise add --forget-data ${quoteShellWord(name)}`,
-        );
-    }
+  for (const { key, mount } of listInactiveMounts(project)) {
+    const { name, path } = locateData(comparison, mount) ?? {};
+    if (name === undefined || path === undefined) continue;
+    if (pairs.some(({ ofDocker }) => isWithin(path, ofDocker)) || !hasFiles(await probe(site.docker, path))) continue;
+    if (forgetData.includes(name)) findings.plan(`leave ${name} of ${key} with Docker`);
+    else
+      findings.refuse(
+        `${name} would stay with Docker, because only ${key} uses it, whose profile is not active. To bring that service along, add its --profile here and to docker compose create. Otherwise add --forget-data ${quoteShellWord(name)}`,
+      );
   }
 }

@@ -3,6 +3,7 @@ import { isAbsolute, resolve } from "node:path";
 import { locateCopy, nameOf, nameSource, type Origin, type Project } from "@keelson/compose";
 import { isWithin } from "@keelson/volumes/copy";
 import { digestFiles } from "../deploy/digest.ts";
+import { listInactivePaths } from "./inactive-services.ts";
 import { type DockerContainer, type DockerMount, isInDataRoot } from "./inventory.ts";
 import { isWritten } from "./matching.ts";
 import type { StoredOrigin } from "./record.ts";
@@ -18,6 +19,9 @@ export function listOriginPaths(
   isElsewhere: boolean,
 ): Origin {
   const paths = new Map<string, string>();
+  if (!isElsewhere)
+    for (const path of listInactivePaths(project, containers))
+      paths.set(nameSource(containers[0]?.directory ?? project.directory, path), path);
   // A container that is left over from another directory must not decide.
   const sorted = containers.toSorted((a, b) => Number(a.isRunning) - Number(b.isRunning));
   for (const container of sorted.filter(({ isOneOff }) => !isOneOff))
@@ -49,7 +53,7 @@ function listSources(mounts: readonly DockerMount[]): string[] {
 }
 
 /**
- * Returns what the cluster stores: the paths of the services, and those of stopped containers that may follow later.
+ * Returns what the cluster stores: the paths of the services, and those of the inactive ones that may follow later.
  */
 export async function storeOrigin(
   project: Project,
@@ -61,6 +65,7 @@ export async function storeOrigin(
   const used = [
     ...replicas.flatMap(({ mounts }) => mounts.map(({ path }) => path)),
     ...listSources(later.flatMap(({ mounts }) => mounts)),
+    ...listInactivePaths(project, containers),
   ];
   const paths: StoredOrigin["paths"] = [];
   for (const { source, path } of origin.paths.filter((one) => used.includes(one.path))) {
