@@ -153,6 +153,11 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const mounts = [mountOf(path, "/cache")];
     await expect(plan({ mounts }, ours)).rejects.toThrow(`${path} is gone after a reboot`);
     await expect(plan({ mounts }, ours, { forgetData: [path] })).resolves.toMatchObject({ copies: [] });
+    await symlink(path, `${root}/lock`);
+    const readOnly = [mountOf(`${root}/lock`, "/cache", { isWritable: false })];
+    await expect(plan({ mounts: readOnly }, ours)).rejects.toThrow("lock is gone after a reboot");
+    await writeFile(join(path, "state"), "from the machine");
+    await expect(plan({ mounts: readOnly }, ours)).resolves.toMatchObject({ copies: [] });
   });
 
   it("accepts directories, and files of the image whose owner has changed", async () => {

@@ -18,28 +18,32 @@ const PRINT_IF_REPLACED = `cut -d ' ' -f 5 "/proc/$1/mountinfo" 2>/dev/null | gr
 const LIST_CREATED = `systemd-tmpfiles --cat-config 2>/dev/null | awk '$1 ~ /^[dDvqQ]/ { print $2 }' | sed 's,^/var/run/,/run/,'
 systemctl show --property=RuntimeDirectory --value '*.service' 2>/dev/null | tr ' ' '\\n' | sed '/^$/d; s,^,/run/,'`;
 
-const IN_MEMORY = /^\/(?:run|dev\/shm)\/./;
+const IN_MEMORY = /^\/(?:run|dev)\/./;
+const OF_KERNEL = /^\/dev\/(?!shm\/)/;
 
 export async function checkHostPaths(situation: Situation, findings: Findings): Promise<void> {
   const { site, docker, replicas, forgetData } = situation;
   for (const { container } of listSuccessions(replicas, docker.containers)) {
     const { name, pid } = container;
     for (const { source, target, isVolume, isWritable } of container.mounts) {
-      if (source === undefined || isVolume || !isWritable || forgetData.includes(source)) continue;
+      if (source === undefined || isVolume || forgetData.includes(source)) continue;
+      await checkCreatedAtBoot(situation, source, isWritable, findings);
+      if (!isWritable) continue;
       if (pid !== undefined && (await site.docker.run(PRINT_IF_REPLACED, [String(pid), target, source])) !== "")
         findings.refuse(
           `${source} was replaced after Docker had mounted it, so ${name} still uses the earlier one, and its changes would be lost. Put that one back, or save it with docker compose exec. If you want the new one, restart the container first`,
         );
-      await checkCreatedAtBoot(situation, source, findings);
     }
   }
 }
 
-/** Docker creates a missing directory in /run whenever it starts a container, but Keelson leaves /run to the machine. */
-async function checkCreatedAtBoot({ site }: Situation, source: string, findings: Findings): Promise<void> {
-  if (!IN_MEMORY.test(source.replace(/^\/var(?=\/run\/)/, ""))) return;
-  const { path, kind } = await probe(site.docker, source);
-  if (kind !== "directory" && kind !== "empty directory") return;
+/** Docker creates a missing directory whenever it starts a container, but Keelson leaves /run and /dev to the machine. */
+async function checkCreatedAtBoot({ site }: Situation, source: string, isWritable: boolean, findings: Findings) {
+  const { path, kind, isMountPoint } = await probe(site.docker, source);
+  const isOfKernel = OF_KERNEL.test(path);
+  if (!IN_MEMORY.test(path) || kind === "file" || kind === "other" || (isOfKernel && isMountPoint)) return;
+  // Files that no container can have written show that the machine provides the directory.
+  if (kind === "directory" && (isOfKernel || !isWritable)) return;
   const created = (await THIS_MACHINE.run(LIST_CREATED)).split("\n");
   if (created.some((one) => isWithin(one, path))) return;
   findings.refuse(
