@@ -285,9 +285,13 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, ours)).rejects.toThrow(`Mount ${root}/docker/db by its own path`);
   });
 
-  it.for(["data", "machine"] as const)("uses a read-only file of the kind %s only if it is the same", async (kind) => {
+  it.for([
+    ["data", false],
+    ["machine", false],
+    ["machine", true],
+  ] as const)("uses a read-only path of the kind %s (volume: %s) only if it is the same", async ([kind, isVolume]) => {
     address = "old";
-    const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false })];
+    const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false, isVolume })];
     const ours = [{ target: "/site.conf", kind, path: `${root}/new/site.conf` }];
     await write("new/site.conf", "other");
     await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");

@@ -5,7 +5,7 @@ import { quoteShellWord } from "@keelson/types";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
-import type { DockerContainer } from "./inventory.ts";
+import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import { isOnlyRead, listSuccessions, type Pair } from "./matching.ts";
 import { hasSameFiles, type Likeness, probe } from "./paths.ts";
 import type { Comparison } from "./situation.ts";
@@ -44,11 +44,13 @@ export async function checkReadFiles(comparison: Comparison, pairs: readonly Pai
   const carried = pairs.filter((pair) => !isOnlyRead(pair, docker.containers));
   for (const { container, replica } of listSuccessions(replicas, docker.containers))
     for (const { source, target, isVolume, isWritable } of container.mounts) {
-      if (source === undefined || isVolume) continue;
+      if (source === undefined || isInDataRoot(source)) continue;
       if (OF_MACHINE.test(source) || OF_SERVER.test(source)) continue;
       const counterpart = replica.mounts.find((one) => one.target === target);
       if (counterpart === undefined || counterpart.kind === "temporary") continue;
       const { kind, path } = counterpart;
+      // A volume may stand for a directory of the host. Other checks judge one that becomes something else.
+      if (isVolume && path === undefined) continue;
       const isData = isWritable || carried.some(({ ofDocker }) => isWithin(source, ofDocker));
       if (isData && kind !== "sent") continue;
       const likeness = { isMounted: kind !== "sent", isBulk: kind === "machine" };
