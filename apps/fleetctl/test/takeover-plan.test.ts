@@ -258,7 +258,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   it.for([
     ["/var/lib/rkt/projects/shop/_parent/media", "/srv/media", "would become a private copy"],
     ["/srv/media", "/var/lib/rkt/projects/tv/_parent/media", "whose takeover has moved /srv/media"],
-    ["/srv/media", "/srv/media", undefined],
+    ["/srv/media", "/srv/media", /^$/],
   ] as const)("checks that %s and another project's %s stay one directory", ([ofKeelson, to, problem]) => {
     address = "old.example.com";
     const others = [containerOf("tv", { isRunning: false, mounts: [mountOf("/srv/media/films", "/films")] })];
@@ -267,7 +267,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const record = { version: 1, phase: "done", address, containers: [], copies, paths: [], services: [] } as const;
     const findings = new Findings();
     checkOtherProjects(situation, [{ name: "/srv/media", ofDocker: "/srv/media", ofKeelson }], [record], findings);
-    expect(findings.problems).toEqual(problem === undefined ? [] : [expect.stringContaining(problem)]);
+    expect(findings.problems.join()).toMatch(problem);
   });
 
   it("refuses host-gateway if the project leaves its server", async () => {

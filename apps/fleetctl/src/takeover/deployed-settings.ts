@@ -9,7 +9,6 @@ import { type Definition, serviceName } from "@keelson/services/definition";
 import { formatErrorChain } from "@keelson/types";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { readOrigin } from "../deploy/origin.ts";
-import type { Context } from "../io.ts";
 import type { Findings } from "./findings.ts";
 import { checkSame, locateHere } from "./same-files.ts";
 import type { Comparison, Return } from "./situation.ts";
