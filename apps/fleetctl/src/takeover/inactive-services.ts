@@ -1,13 +1,14 @@
 // A service in a profile may have data but no container, as after `docker compose run --rm`.
 import { existsSync } from "node:fs";
 import { posix } from "node:path";
-import { nameVolume, OF_MACHINE, type Project } from "@keelson/compose";
+import { nameVolume, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
 import { isWithin } from "@keelson/volumes/copy";
 import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
 import type { Pair } from "./matching.ts";
 import { hasFiles, probe } from "./paths.ts";
+import { isOfSystem } from "./same-files.ts";
 import type { Comparison, Service } from "./situation.ts";
 
 /** Returns the entries of `volumes` of the services whose profiles are not active, each with its service. */
@@ -20,7 +21,7 @@ function listInactiveMounts({ root, services }: Project): { key: string; mount: 
 function locateWritable(project: Project, containers: readonly DockerContainer[], mount: Service): string | undefined {
   const source = mount.peek("source");
   if (source === undefined || mount.peek("type")?.text !== "bind") return undefined;
-  if (mount.peek("read_only")?.isTrue || OF_MACHINE.test(source.text)) return undefined;
+  if (mount.peek("read_only")?.isTrue || isOfSystem(source.text)) return undefined;
   const relative = posix.isAbsolute(source.text) ? source.text : posix.relative(project.directory, source.filePath);
   return posix.resolve(containers[0]?.directory ?? project.directory, relative);
 }

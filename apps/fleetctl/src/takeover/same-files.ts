@@ -13,6 +13,13 @@ import type { Comparison } from "./situation.ts";
 /** Further paths that describe each server, and so differ between two of them. */
 const OF_SERVER = /^\/(?:var\/log|etc\/(?:timezone|hostname|os-release)|var\/lib\/docker)(?:\/|$)/;
 
+/** People also keep projects, sites and settings below /usr. */
+const OF_USER = /^\/usr\/(?!(?:s?bin|lib|share\/zoneinfo)(?:\/|$))/;
+
+/** Reports whether a path belongs to the operating system, and so is not expected to be the same on another server. */
+export const isOfSystem = (path: string): boolean =>
+  OF_SERVER.test(path) || (OF_MACHINE.test(path) && !OF_USER.test(path));
+
 /** Devices, sockets and settings, which files often mount without `:ro`. */
 const NEVER_DATA = /^\/(?:$|(?:dev|proc|sys|run|var\/run|etc|lib\/modules)(?:\/|$))/;
 
@@ -45,7 +52,7 @@ export async function checkReadFiles(comparison: Comparison, pairs: readonly Pai
   for (const { container, replica } of listSuccessions(replicas, docker.containers))
     for (const { source, target, isVolume, isWritable } of container.mounts) {
       if (source === undefined || isInDataRoot(source)) continue;
-      if (OF_MACHINE.test(source) || OF_SERVER.test(source)) continue;
+      if (isOfSystem(source)) continue;
       const counterpart = replica.mounts.find((one) => one.target === target);
       if (counterpart === undefined || counterpart.kind === "temporary") continue;
       const { kind, path } = counterpart;
