@@ -15,7 +15,7 @@ it("finds the data of a service without a unit where its definition says, and ig
   const options = [
     { section: "Service", name: "ExecStartPre", value: `/usr/lib/rkt/rt-prepare ${flags.join(" ")} db` },
   ];
-  const paths = [...Object.values(declared), ofImage, "/var/lib/rkt/projects/shop/kept"];
+  const paths = [...Object.values(declared), "/var/lib/rkt/projects/shop/kept"];
   const volumes = paths.map((path) => ({ path }));
   const mounts = [
     mountOf("shop_db", "/named"),
@@ -25,7 +25,8 @@ it("finds the data of a service without a unit where its definition says, and ig
     mountOf("shop_new", "/new"),
     mountOf("c3", "/named/inner"),
   ];
-  const cluster = { services: [], units: [], definitions: [{ name: "shop-db", options }], volumes };
+  const exists = (path: string) => path === ofImage;
+  const cluster = { services: [], units: [], definitions: [{ name: "shop-db", options }], volumes, exists };
   const [replica] = listDeployedReplicas("shop", cluster, [containerOf("db", { mounts })]);
   expect(Object.fromEntries(replica?.mounts.map(({ target, path }) => [target, path]) ?? [])).toEqual({
     ...declared,

@@ -18,6 +18,8 @@ interface Cluster {
   /** What a deploy of the project's files would send. */
   readonly definitions: readonly UnitFile[];
   readonly volumes: readonly { readonly path: string }[];
+  /** Looks at this machine's disk, because the cluster lists a new volume only after a while. */
+  readonly exists: (path: string) => boolean;
 }
 
 /** Docker gives a volume of the image its own directory even inside a named volume, where we keep its files. */
@@ -39,7 +41,8 @@ function listInnerMounts(container: DockerContainer, ours: readonly ReplicaMount
 function listOwnMounts(cluster: Cluster, service: string, index: number, container: DockerContainer): ReplicaMount[] {
   const name = `${service}@${index}.service`;
   const known = [...cluster.volumes, ...cluster.services.flatMap(({ volumes = [] }) => volumes)];
-  const isStored = (mount: ReplicaMount) => known.some(({ path }) => mount.path && isWithin(mount.path, path));
+  const isStored = ({ path }: ReplicaMount) =>
+    path !== undefined && (cluster.exists(path) || known.some((one) => isWithin(path, one.path)));
   const unit = cluster.units.find((one) => one.name === name);
   const options = (unit ?? cluster.definitions.find((one) => one.name === service))?.options ?? [];
   const declared = listMounts(options, name, []).filter(({ kind }) => kind !== "temporary");

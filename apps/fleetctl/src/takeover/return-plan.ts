@@ -1,4 +1,5 @@
 // Decides what the way back copies to Docker, and refuses what would lose data or change access. It changes nothing.
+import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import { nameVolume } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
@@ -35,7 +36,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const stored = volumes.filter(({ state }) => state !== "removed");
   const units = await context.client.units();
   const definitions = await checkDeployed(situation, findings);
-  const cluster = { services, units, definitions, volumes: stored };
+  const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
