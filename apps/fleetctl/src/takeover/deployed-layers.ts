@@ -5,6 +5,7 @@ import { serviceName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import type { Findings } from "./findings.ts";
 import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
+import type { OtherMount } from "./matching.ts";
 import type { Return } from "./situation.ts";
 
 /** Returns the paths at which a service gets volumes, secrets and configs. */
@@ -38,4 +39,13 @@ export async function checkLayers(situation: Return, findings: Findings): Promis
         `${name} may have changed files outside of its volumes on another machine, where this command cannot look. If it keeps no data there, add --forget-data ${quoteShellWord(name)}`,
       );
   }
+}
+
+/** A deploy gives each of several replicas its own copy of a writable file, but Docker has only one place for them. */
+export function checkPrivateCopies(others: readonly OtherMount[], forgetData: readonly string[], findings: Findings) {
+  for (const { container, mount, counterpart } of others)
+    if (mount.isWritable && counterpart?.kind === "sent" && !forgetData.includes(mount.name))
+      findings.refuse(
+        `each replica of ${container.service} has its own copy of ${mount.name}, whose changes would be lost. Save them with fleetctl cp, and then add --forget-data ${quoteShellWord(mount.name)}`,
+      );
 }

@@ -8,7 +8,7 @@ import { isWithin, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "@keelson/volumes/
 import { checkReturningGuards, checkReturningPorts } from "./access.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { checkImages } from "./deployed-images.ts";
-import { checkLayers } from "./deployed-layers.ts";
+import { checkLayers, checkPrivateCopies } from "./deployed-layers.ts";
 import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
@@ -38,7 +38,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const definitions = await checkDeployed(situation, findings);
   const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
-  const { pairs } = matchData(replicas, docker.containers, docker.volumes);
+  const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
   if (running !== undefined)
     findings.refuse(`Docker is running ${running.name}, whose data would be replaced. Stop the project there first`);
@@ -46,6 +46,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
     findings.refuse(`${name} can write to the same data. Stop that container first`);
   checkVolumes(situation, stored, pairs, findings);
   await checkLayers(situation, findings);
+  checkPrivateCopies(others, situation.forgetData, findings);
   // docker compose up does not start the containers of services that have left the file.
   const containers = docker.containers.filter(({ service }) => project.services.has(service));
   const comparison = { ...situation, docker: { ...docker, containers }, replicas };
