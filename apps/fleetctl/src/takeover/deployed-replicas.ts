@@ -41,8 +41,7 @@ function listInnerMounts(container: DockerContainer, ours: readonly ReplicaMount
 function listOwnMounts(cluster: Cluster, service: string, index: number, container: DockerContainer): ReplicaMount[] {
   const name = `${service}@${index}.service`;
   const known = [...cluster.volumes, ...cluster.services.flatMap(({ volumes = [] }) => volumes)];
-  const isStored = ({ path }: ReplicaMount) =>
-    path !== undefined && (cluster.exists(path) || known.some((one) => isWithin(path, one.path)));
+  const isStored = ({ path }: ReplicaMount) => path !== undefined && known.some((one) => isWithin(path, one.path));
   const unit = cluster.units.find((one) => one.name === name);
   const options = (unit ?? cluster.definitions.find((one) => one.name === service))?.options ?? [];
   const declared = listMounts(options, name, []).filter(({ kind }) => kind !== "temporary");
@@ -51,7 +50,7 @@ function listOwnMounts(cluster: Cluster, service: string, index: number, contain
   const ofImage = container.mounts.map(
     ({ target }) => ({ target, kind: "data", path: unnamedVolumePath(name, target) }) as const,
   );
-  return [...used, ...ofImage.filter(isStored)];
+  return [...used, ...ofImage.filter((mount) => isStored(mount) || cluster.exists(mount.path))];
 }
 
 /** Returns a replica for each of Docker's containers. */
