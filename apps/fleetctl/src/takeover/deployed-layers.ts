@@ -6,6 +6,7 @@ import { quoteShellWord } from "@keelson/types";
 import type { Findings } from "./findings.ts";
 import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
 import type { OtherMount } from "./matching.ts";
+import { isOfSystem } from "./same-files.ts";
 import type { Return } from "./situation.ts";
 
 /** Returns the paths at which a service gets volumes, secrets and configs. */
@@ -43,8 +44,9 @@ export async function checkLayers(situation: Return, findings: Findings): Promis
 
 /** A deploy gives each of several replicas its own copy of a writable file, but Docker has only one place for them. */
 export function checkPrivateCopies(others: readonly OtherMount[], forgetData: readonly string[], findings: Findings) {
-  for (const { container, mount, counterpart } of others)
-    if (mount.isWritable && counterpart?.kind === "sent" && !forgetData.includes(mount.name))
+  const ofUser = others.filter(({ mount }) => mount.isWritable && !isOfSystem(mount.name));
+  for (const { container, mount, counterpart } of ofUser)
+    if (counterpart?.kind === "sent" && !forgetData.includes(mount.name))
       findings.refuse(
         `each replica of ${container.service} has its own copy of ${mount.name}, whose changes would be lost. Save them with fleetctl cp, and then add --forget-data ${quoteShellWord(mount.name)}`,
       );
