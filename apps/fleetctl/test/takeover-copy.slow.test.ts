@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promi
 import { dirname, join } from "node:path";
 import { readOptional } from "@keelson/host/optional";
 import { eventually, startProcess, tempDir } from "@keelson/testkit";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { THIS_MACHINE } from "../src/takeover/computer.ts";
 import { Transfer } from "../src/takeover/transfer.ts";
 
@@ -90,6 +90,8 @@ it.skipIf(!isSupported)("needs room only for the changed files when it reuses th
   const { ino } = await stat(home.join("docker/same"));
   const copy = { name: "data", from: home.join("cluster"), to: home.join("docker"), isFile: false };
   const transfer = new Transfer(THIS_MACHINE, THIS_MACHINE, [copy], { reusesFiles: true });
+  // A file that has only just changed is always copied again.
+  using _ = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 60_000);
   const { signal } = new AbortController();
   await transfer.measure(signal);
   await transfer.begin(signal, () => {});
