@@ -4,7 +4,6 @@
 import { posix } from "node:path";
 import { nameOf, type Project } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";
-import type { ChangesEntity } from "@keelson/services/client";
 import { type Definition, serviceName } from "@keelson/services/definition";
 import { formatErrorChain } from "@keelson/types";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
@@ -38,13 +37,6 @@ async function define({ context, options, project }: Return, targets: readonly s
   return definitions;
 }
 
-/** Reports whether a change is more than the start of a service that is stopped or has failed. */
-export function isDifferent({ kind, cause }: ChangesEntity["changes"][number], isStopped: boolean): boolean {
-  if (cause === "deployed again") return false;
-  if (kind === "settings" && isStopped) return cause.split(", ").length > 1;
-  return kind !== "unchanged" && kind !== "underway";
-}
-
 /** Refuses files that differ from what the cluster runs. Returns their services, or none if they cannot be read. */
 export async function checkDeployed(situation: Return, findings: Findings): Promise<Definition[]> {
   const { context, project, docker, services, forgetData } = situation;
@@ -55,7 +47,6 @@ export async function checkDeployed(situation: Return, findings: Findings): Prom
       `${problem}. Docker would start with these files, so get the ones that were deployed, with the same variables, or deploy these first. To use them anyway, add --forget-data ${consent}`,
     );
   };
-  const isStopped = (service: string) => services.some(({ name, stopped }) => name === service && stopped);
   const isDeployed = (key: string) =>
     services.some(({ name, phase }) => name === serviceName(project.name, nameOf(key)) && phase !== "destroying");
   const keys = [...project.services.keys()];
@@ -67,7 +58,7 @@ export async function checkDeployed(situation: Return, findings: Findings): Prom
     definitions.push(...deployed, ...(await define(situation, absent)));
     if (deployed.length === 0) return definitions;
     const planned = await context.services.deploy({ services: deployed, isDryRun: true });
-    const changes = planned.changes.filter((change) => isDifferent(change, isStopped(change.name)));
+    const changes = planned.changes.filter(({ kind, isSame = kind === "unchanged" }) => !isSame);
     const list = changes.map(({ name, cause }) => `${name} (${cause})`).join(", ");
     if (list !== "") refuse(`a deploy of the files here would change ${list}`);
   } catch (error) {

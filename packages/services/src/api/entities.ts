@@ -282,6 +282,8 @@ export const ChangeEntity = z.object({
   generation: number,
   revision: number,
   cause: text,
+  /** Whether the file and the settings stay as they are, even if the service is started again. Missing in 0.6.0. */
+  isSame: z.boolean().optional(),
   notes: texts,
   /** What changes, what restarts and what pauses. Only in a dry run, and missing in 0.4.0. */
   plan: texts.optional(),

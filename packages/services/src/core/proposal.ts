@@ -66,6 +66,8 @@ export interface Change {
   /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
   readonly kind: "unchanged" | "underway" | "settings" | "revision";
   readonly cause: string;
+  /** Whether the file and the settings stay as they are. The service may still be started again. */
+  readonly isSame: boolean;
   /** The advice that a deploy gives for the first time. */
   readonly newAdvice?: readonly string[];
 }

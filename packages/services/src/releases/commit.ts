@@ -102,7 +102,7 @@ function changeEntity(
   { isAtomic, showsEffects }: { readonly isAtomic: boolean; readonly showsEffects: boolean },
 ): ChangeEntity {
   const { view } = parts;
-  const { kind, cause, record } = change;
+  const { kind, cause, isSame, record } = change;
   const { name, generation, wanted, takeover, givenAdvice } = record;
   const advice = listAdvice(view, change, describeCluster(parts));
   // Other commands than a deploy leave out what has been given, and record nothing.
@@ -111,5 +111,5 @@ function changeEntity(
   if (isAtomic) notes.push(...describeAtomicity(view, change));
   if (kind !== "unchanged" && takeover.length > 0)
     notes.push(`takes over ${takeover.map(({ unit }) => unit).join(", ")}`);
-  return { name, kind, generation, revision: wanted.revision, cause, notes };
+  return { name, kind, generation, revision: wanted.revision, cause, isSame, notes };
 }

@@ -53,7 +53,7 @@ it.each([
   const proposal = { ...propose(settings), places: { [key]: "web.container:7" } };
   expect(() => cluster.deploy(proposal)).toThrow(new RegExp(`^web.container:7: ${key} .*upgrade m2$`));
   expect(cluster.setMachine("m2").deploy(proposal).changes).toMatchObject([
-    { kind: "settings", cause: `${key} changed` },
+    { kind: "settings", cause: `${key} changed`, isSame: false },
   ]);
 });
 

@@ -59,13 +59,16 @@ export function updateService(edit: Edit, proposal: Proposal, reasons: readonly 
   const runtime = { ...proposal.runtime, compose: wanted.runtime.compose };
   beginRollout(edit, service, specOf({ ...proposal, runtime }, wanted.revision));
   edit.next.proposals.set(proposal.name, proposal);
-  return { proposal, kind: "settings", cause: describeCauses(proposal, causes) };
+  return { proposal, kind: "settings", cause: describeCauses(proposal, causes), isSame: isWanted(service, proposal) };
 }
 
 function hasSameFile(service: ServiceRecord, proposal: Proposal): boolean {
   const { revision, runtime } = service.wanted;
   return findEntry(service, revision)?.hash === hashUnitFile(proposal) && !differsInCompose(runtime, proposal.runtime);
 }
+
+const isWanted = (service: ServiceRecord, proposal: Proposal): boolean =>
+  hasSameFile(service, proposal) && listChangedSettings(service.wanted.settings, proposal.settings).length === 0;
 
 const describeCauses = (proposal: Proposal, causes: readonly string[]): string =>
   proposal.cause ?? ([...new Set(causes)].join(", ") || "deployed again");
@@ -82,7 +85,7 @@ function repeat({ next }: Edit, proposal: Proposal): Change {
     const settled = { phase: "deployed", isReverted: false, failure: undefined } as const;
     next.update(name, { ...settled, generation: generation + 1, requested: wanted.revision });
   }
-  return { proposal, kind: next.get(name).phase === "deploying" ? "underway" : "unchanged", cause };
+  return { proposal, kind: next.get(name).phase === "deploying" ? "underway" : "unchanged", cause, isSame: true };
 }
 
 /** Stores a proposal as a further revision, which replaces all replicas of the service. */
@@ -94,7 +97,7 @@ export function addRevision(edit: Edit, proposal: Proposal, reasons: readonly st
   dropOldestRevision(next, proposal.name);
   next.add({ writes: [storeRevision(next, proposal, entry)] });
   next.proposals.set(proposal.name, proposal);
-  return { proposal, kind: "revision", cause: entry.cause };
+  return { proposal, kind: "revision", cause: entry.cause, isSame: isWanted(service, proposal) };
 }
 
 function createEntry(edit: Edit, service: ServiceRecord, proposal: Proposal, reasons: readonly string[]): HistoryEntry {

@@ -86,5 +86,5 @@ function repeatOneOff(next: NextState, proposal: Proposal): Change {
   const entry = findEntry(job, job.wanted.revision);
   const hasSameSettings = listChangedSettings(job.wanted.settings, proposal.settings).length === 0;
   if (entry?.hash !== hashUnitFile(proposal) || !hasSameSettings || job.phase === "destroying") throw refuseOneOff(job);
-  return { proposal, kind: "unchanged", cause: entry.cause };
+  return { proposal, kind: "unchanged", cause: entry.cause, isSame: true };
 }

@@ -67,7 +67,9 @@ it("deploys the same file again only if a container has failed for good, and kee
   const cluster = new TestCluster().run(compose()).update({ ended: [end(1, 0)] });
   expect(cluster.deploy(compose()).changes).toMatchObject([{ kind: "unchanged" }]);
   cluster.update({ ended: [end(1, 1)] });
-  expect(cluster.deploy(compose()).changes).toMatchObject([{ kind: "revision", cause: "deployed again" }]);
+  expect(cluster.deploy(compose()).changes).toMatchObject([
+    { kind: "revision", cause: "deployed again", isSame: true },
+  ]);
   expect(listLayers(cluster)).toEqual(["1-0", "1-0"]);
 });
 
