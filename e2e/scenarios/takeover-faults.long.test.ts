@@ -43,6 +43,7 @@ const SITE = `services:
 const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pages]}}\nvolumes: {pages: {}}";
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
+const NOTES = "services: {web: {image: box, init: true, command: httpd -f, volumes: ['.:/app']}}";
 const ALBUM_RECORD = {
   version: 1,
   phase: "done",
@@ -243,6 +244,17 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inGallery(GO_BACK)).rejects.toThrow("Docker's box is not that image");
     await inGallery(`docker tag box:1 box\n${GO_BACK}`);
     expect(await inGallery("docker compose exec -T web ls /data")).toBe("later\nphoto\n");
+  });
+
+  it("leaves the project's own directory to Docker, and no longer offers it for deletion", async () => {
+    const inNotes = (script: string) => servers.on("m1", `mkdir -p notes; cd notes\n${script}`);
+    await inNotes(`echo '${NOTES}' >compose.yaml; echo old >rows; docker compose up -d\n${TAKE_OVER}`);
+    await eventually("fleetctl volume list | grep /notes");
+    // The shell stays in the directory throughout.
+    const said = await inNotes(`fleetctl exec notes-web -- sh -c 'echo new >/app/rows'\n${GO_BACK}
+      cat rows; docker compose exec -T web cat /app/rows`);
+    expect(said).toMatch(/new\nnew\n/);
+    await eventually("! fleetctl volume list | grep '/notes .* unused'");
   });
 
   it("protects the files of a project that release 0.6.0 has taken over", async () => {
