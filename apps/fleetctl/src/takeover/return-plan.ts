@@ -1,4 +1,5 @@
-// Decides what the way back copies to Docker, and refuses what would lose data or change access. It changes nothing.
+// Decides what the way back copies to Docker, and refuses what would lose data or change access.
+// It changes no data, but creates a file for a moment to find out whether two servers share a directory.
 import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import { nameVolume } from "@keelson/compose";
