@@ -246,7 +246,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     expect(await inGallery("docker compose exec -T web ls /data")).toBe("later\nphoto\n");
   });
 
-  it("leaves the project's own directory to Docker, and no longer offers it for deletion", async () => {
+  it("leaves the project's own directory to Docker, and does not delete it under a running container", async () => {
     const inNotes = (script: string) => servers.on("m1", `mkdir -p notes; cd notes\n${script}`);
     await inNotes(`echo '${NOTES}' >compose.yaml; echo old >rows; docker compose up -d\n${TAKE_OVER}`);
     await eventually("fleetctl volume list | grep /notes");
@@ -254,7 +254,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     const said = await inNotes(`fleetctl exec notes-web -- sh -c 'echo new >/app/rows'\n${GO_BACK}
       cat rows; docker compose exec -T web cat /app/rows`);
     expect(said).toMatch(/new\nnew\n/);
-    await eventually("! fleetctl volume list | grep '/notes .* unused'");
+    await expect(inNotes('fleetctl volume rm "$PWD"')).rejects.toThrow("is still mounted by process");
   });
 
   it("protects the files of a project that release 0.6.0 has taken over", async () => {

@@ -4,6 +4,7 @@ import { formatSize } from "@keelson/cli";
 import type { Project } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
 import { isWithin } from "@keelson/volumes/copy";
+import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
 import { THIS_MACHINE } from "./computer.ts";
@@ -72,13 +73,9 @@ export async function finishReturn(context: Context, site: Site, project: Projec
   await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
   const outdated = record.copies.filter(({ from }) => !overlap(from, posix.resolve(project.directory)));
   for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
-  if ((await context.client.features()).has("dockerOrigins")) {
-    const mounts = site.address === undefined ? containers.flatMap((container) => container.mounts) : [];
-    const isRetired = (path: string) => outdated.some(({ from, link = from }) => isWithin(path, link));
-    const isWithDocker = (path: string) => mounts.some(({ source }) => source === path);
-    await forgetVolumes(context, site, (path) => isRetired(path) || isWithDocker(path));
-    await services.call("setOrigin", {}, site.project);
-  }
+  await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
+    if (!isUnsupported(error)) throw error;
+  });
   await removeRecord(site.project);
 }
 
@@ -95,15 +92,13 @@ async function retire(context: Context, { machine }: Site, copies: readonly Copy
     if (aside !== undefined) kept.push(aside);
     if (link !== undefined) await THIS_MACHINE.run('[ ! -h "$1" ] || rm "$1"', [link]);
   }
-  return kept;
-}
-
-/** The cluster would otherwise list Docker's live directories as unused volumes, and invite the user to delete them. */
-async function forgetVolumes(context: Context, { machine }: Site, isReturned: (path: string) => boolean) {
-  const { services } = context;
-  for (const { id, path, machineId, state } of (await services.call("listVolumes", {})).volumes) {
-    if (id === undefined || machineId !== machine.id || state !== "unused" || !isReturned(path)) continue;
-    const { operations } = await services.call("removeVolume", { volume: id, scope: "record" });
+  for (const { id, path, machineId, state, oldCopies } of (await services.call("listVolumes", {})).volumes) {
+    // The directory is gone, so removeVolume deletes only its record. A volume with old copies is skipped, because the
+    // call would delete those, too.
+    if (id === undefined || machineId !== machine.id || state !== "unused" || oldCopies.length > 0) continue;
+    if (!paths.some((one) => isWithin(path, one))) continue;
+    const { operations } = await services.call("removeVolume", { volume: `${path}@${machine.name}`, scope: "volume" });
     for (const operation of operations) await waitForOperation(context, operation);
   }
+  return kept;
 }

@@ -308,7 +308,7 @@ const Request = z
     /** Ids of volumes. */
     from: text,
     forgetData: texts,
-    scope: z.enum(["volume", "old-copies", "everything", "record"]),
+    scope: z.enum(["volume", "old-copies", "everything"]),
     settings: SettingsChange,
     /** For a backup: only repeat the upload. For a restore: the copy in the cluster could not be read. */
     isOffSite: z.boolean(),

@@ -34,14 +34,8 @@ export const BackupExecRequest = z.object({
     .optional(),
 });
 export const BackupsQuery = z.object({ volume: volume.optional() });
-/**
- * `old-copies` leaves the volume itself alone, and `everything` also deletes its backups. `record` deletes no file: it
- * only ends the cluster's care of a directory that has gone back to Docker, and needs release 0.7.0.
- */
-export const RemoveVolumeRequest = z.object({
-  volume,
-  scope: z.enum(["volume", "old-copies", "everything", "record"]),
-});
+/** `old-copies` leaves the volume itself alone, and `everything` also deletes its backups. */
+export const RemoveVolumeRequest = z.object({ volume, scope: z.enum(["volume", "old-copies", "everything"]) });
 /** Creates a named volume if there is none yet. */
 export const ImportRequest = z.object({
   volume,

@@ -150,17 +150,6 @@ it("offers and keeps the copy of a move, if the new machine dies before the next
   expect(sim.volume("shop_db").oldCopies.map(({ operation }) => operation)).toContain(moved?.operation);
 });
 
-it("forgets a directory that has gone back to Docker, and deletes none of its files", async () => {
-  const { shop, sim, operator } = await start();
-  for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
-  await shop.settle();
-  const begun = sim.disks.history.length;
-  await operator.call("removeVolume", { volume: "shop_uploads", scope: "record" });
-  await shop.settle();
-  expect(sim.volume("shop_uploads").isRemoved).toBe(true);
-  expect(sim.disks.history.slice(begun).filter(({ task }) => task.type === "remove")).toEqual([]);
-});
-
 it("restores no deleted volume without the log that continues it", async () => {
   const { shop, sim, operator, pass, now } = await start();
   const atMs = now();

@@ -99,7 +99,6 @@ function describeSuccess(success: Success, size: string, pause: string): string 
       return `exported ${size}, paused ${pause}`;
     case "remove": {
       if (request.scope === "old-copies") return "deleted the old copies";
-      if (request.scope === "record") return "is no longer a volume of the cluster";
       const hasBackups = readVolumes(view, operation.volumes).some(({ backups }) => backups.length > 0);
       return hasBackups ? "deleted. Its backups are kept until you repeat the command with --backups" : "deleted";
     }

@@ -259,7 +259,6 @@ function planRemoval(subject: Subject): Plan {
     throw new ServiceError(
       `${operation.subject} is used by ${users.map(formatUnit).join(", ")}. Destroy the service or remove the volume from its file first`,
     );
-  if (scope === "record") return { phases: ["remove"], copies: [] };
   if (scope !== "old-copies") requireNoWayBack(view, first, operation.subject);
   const set = scope === "old-copies" ? undefined : findRestoredSet(view, first);
   for (const volume of set?.log.id === first.id ? set.data : []) requireReplayed(view, volume);
