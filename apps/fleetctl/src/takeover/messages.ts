@@ -23,7 +23,7 @@ export async function describeSuccess(
   record: TakeoverRecord,
 ): Promise<string> {
   const publishing = services.filter(({ options }) => publishedPorts(options).length > 0).map(({ name }) => name);
-  const pause = `As under Docker, an update of ${publishing.join(" or ")} interrupts its ports. To avoid that for a service that mounts nothing, give its ports to the cluster's proxy with mode: ingress.\n`;
+  const pause = `As under Docker, an update of ${publishing.join(" or ")} interrupts its ports. To avoid that, give them to the cluster's proxy with mode: ingress.\n`;
   const done = `${site.project} now runs on Keelson. Docker keeps its stopped containers and its old volumes, which no job should read any more.\n`;
   const moved = (record.origin?.paths ?? [])
     .filter(({ path }) => isWithin(path, PROJECT_DIRECTORY))

@@ -63,11 +63,8 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
   const exposed = out.service.get("expose")?.items ?? [];
   if (out.last("Network") !== undefined) return ports[0]?.node.warn("has no effect with this network_mode");
   const isSingle = Number(out.last("Replicas") ?? 1) <= 1;
-  const staysHere =
-    isJob ||
-    out.last("Global") === "true" ||
-    ports.length > LISTENERS_MAX ||
-    (isSingle && (isPinned || ports.some(({ isLocal }) => isLocal)));
+  const prefersHere = isSingle && !keepsPorts && (isPinned || ports.some(({ isLocal }) => isLocal));
+  const staysHere = isJob || out.last("Global") === "true" || ports.length > LISTENERS_MAX || prefersHere;
   const isClosed = isConfined(out);
   const listeners = Math.max(ports.length, ports.flatMap(({ ipv6Pairs }) => ipv6Pairs).length);
   for (const { node, target, published, host, ipv6Pairs, protocol, mode, isLocal } of ports) {
@@ -80,6 +77,10 @@ export function translatePorts(out: Output, isPinned: boolean, keepsPorts = fals
         `publishes port ${published} as Docker did, which suits one replica. To put the cluster's proxy in front of several, write {published: ${published}, target: ${target}, mode: ingress}`,
       );
     else if (isLocal || staysHere || staysAsInDocker) {
+      if (keepsPorts && mode === "ingress")
+        node.refuse(
+          `has mode: ingress, but the cluster's proxy cannot serve port ${published}, for example because it is UDP or has an address. Remove that mode`,
+        );
       out.text("PublishPort", node, `${host}${published}:${target}/${protocol}`);
       if (ipv6Pairs.length > 0 && !isJob && listeners <= LISTENERS_MAX)
         for (const pair of ipv6Pairs) out.add("X-Fleet", "PublishIPv6", pair, node);

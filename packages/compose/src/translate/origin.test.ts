@@ -68,6 +68,12 @@ it("keeps a port on its machine until the file asks for the proxy", () => {
   const proxied = translate("ports: [{published: 8080, target: 80, mode: ingress}]");
   expect(proxied.unit).toContain("Listen=8080:80");
   expect(proxied.unit).not.toContain(TIE);
+  const withData = translate(
+    "ports: [{published: 8080, target: 80, mode: ingress}, 53:53/udp]\nvolumes: [./uploads:/a]",
+  );
+  expect(withData.unit).toContain("Listen=8080:80");
+  expect(withData.unit).toContain("PublishPort=53:53/udp");
+  expect(translate("ports: [{published: 53, target: 53, protocol: udp, mode: ingress}]").errors).toHaveLength(1);
   expect(translate("ports: [8080-8081:80-81]").unit).toContain("PublishIPv6=8080:80\nPublishIPv6=8081:81");
   expect(translate("ports: [8080:80]\nscale: 2").errors.join()).toContain("mode: ingress");
 });
