@@ -255,6 +255,8 @@ export const ServiceEntity = z.object({
     .optional(),
   /** Where it can be reached. */
   endpoints: texts,
+  /** The TCP ports that the ingress opens for it. Missing in 0.6.0. */
+  ingressPorts: list(number).optional(),
   /** Empty if all its hosts are public. Missing in 0.5.0. */
   access: list(AccessEntity).optional(),
   /** How it differs from its file, because a revert, a rollback or a restore has kept a restriction. Missing in 0.6.0. */

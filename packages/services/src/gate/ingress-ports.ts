@@ -45,7 +45,7 @@ function predictPlaces(view: ServiceView, { proposal, record }: Proposed): Place
   return (kept.length > 0 ? kept : allowed).map((machineId) => ({ machineId, ports }));
 }
 
-function listIngressPorts({ name: user, wanted: { settings } }: ServiceRecord) {
+export function listIngressPorts({ name: user, wanted: { settings } }: ServiceRecord) {
   return [
     ...(settings.hosts.length > 0 ? [80, 443] : []).map((port) => ({ user, port, setting: "Host=" })),
     ...settings.listeners.map(({ port }) => ({ user, port, setting: `Listen=${port}` })),

@@ -15,6 +15,7 @@ import { hostNames, routesOf } from "../core/names.ts";
 import { listNeeded } from "../core/stop-order.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
 import { describeAmendments, describeClosedPaths, describeHeldHosts } from "../gate/amendments.ts";
+import { listIngressPorts } from "../gate/ingress-ports.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
 import { describeAtomicDeploy } from "../releases/describe.ts";
 import { CLEAN_EXIT } from "../replicas/core/health/readiness.ts";
@@ -108,6 +109,7 @@ export function createDescriber(
         code: failure.reason === CLEAN_EXIT ? "clean-exit" : undefined,
       },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
+      ingressPorts: listIngressPorts(record).map(({ port }) => port),
       access: hasHosts ? listAccess(rules, [name]) : undefined,
       amendments: describeNotes(record, all, rules),
       networks: listNetworks(wanted).map((network) => network.name),
