@@ -357,13 +357,16 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     expect(findings.problems).toHaveLength(count);
   });
 
-  it("refuses the way back to an old directory of a volume that has moved to a file server", () => {
-    const ours = [{ target: "/db", kind: "device" } as const];
+  it.for([
+    [{ type: "nfs", device: ":/new", o: "addr=nas" }, []],
+    [{ type: "nfs", device: ":/old", o: "addr=nas" }, ["(device)"]],
+    [undefined, ["(type, device, o)"]],
+  ] as const)("compares a volume on a file server with Docker's, which has %j", async ([driverOptions, expected]) => {
+    const volumes = "volumes: {db: {driver_opts: {type: nfs, device: ':/new', o: addr=nas}}}";
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web, volumes: ["db:/db"]}}\n${volumes}\n`);
     const findings = new Findings();
-    checkFileServers(describeSituation({ mounts: [mountOf("db", "/db", { source: undefined })] }, ours), findings);
-    expect(findings.problems).toEqual([]);
-    checkFileServers(describeSituation({ mounts: [mountOf("db", "/db")] }, ours), findings);
-    expect(findings.problems).toEqual([expect.stringContaining("docker volume rm db")]);
+    checkFileServers(describeSituation({ mounts: [mountOf("shop_db", "/db", { driverOptions })] }, []), findings);
+    expect(findings.problems).toEqual(expected.map((text) => expect.stringContaining(text)));
   });
 
   it("copies nothing back to a directory that both servers mount", async () => {

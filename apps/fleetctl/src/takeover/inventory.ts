@@ -10,6 +10,8 @@ export interface DockerMount {
   readonly target: string;
   readonly isVolume: boolean;
   readonly isWritable: boolean;
+  /** The `driver_opts` with which Docker has created the volume. They may contain a password. */
+  readonly driverOptions?: Readonly<Record<string, string>>;
 }
 
 export interface DockerPort {
@@ -103,7 +105,7 @@ export async function readInventory(docker: Computer, program = DOCKER): Promise
   const volumes = await inspect<InspectedVolume>("volume", "volume ls");
   const networks = (await inspect<InspectedNetwork>("network", "network ls")).map(describeNetwork);
   const paths = new Map(volumes.map((volume) => [volume.Name, locateVolume(volume)]));
-  return { containers: containers.map((container) => describeContainer(container, paths, networks)), volumes: paths };
+  return { containers: containers.map((container) => describeContainer(container, volumes, networks)), volumes: paths };
 }
 
 /** Docker mounts a volume with a device only while a container runs, so its own directory would be empty afterwards. */
@@ -146,7 +148,7 @@ function listPorts({ State, HostConfig, NetworkSettings }: InspectedContainer, u
 
 function describeContainer(
   found: InspectedContainer,
-  volumes: Inventory["volumes"],
+  volumes: readonly InspectedVolume[],
   networks: readonly DockerNetwork[],
 ): DockerContainer {
   const label = (name: string) => found.Config.Labels?.[`com.docker.compose.${name}`];
@@ -178,12 +180,16 @@ function describeContainer(
     usesHostNetwork: "host" in (found.NetworkSettings.Networks ?? {}),
     networks: joined.filter((name) => name !== "bridge"),
     attachments,
-    mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => ({
-      name: Name ?? Source,
-      source: Type === "bind" ? Source : volumes.get(Name ?? Source),
-      target: Destination,
-      isVolume: Type !== "bind",
-      isWritable: RW,
-    })),
+    mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => {
+      const volume = volumes.find((one) => one.Name === Name);
+      return {
+        name: Name ?? Source,
+        source: Type === "bind" ? Source : volume && locateVolume(volume),
+        target: Destination,
+        isVolume: Type !== "bind",
+        isWritable: RW,
+        driverOptions: volume?.Options ?? undefined,
+      };
+    }),
   };
 }

@@ -13,7 +13,7 @@ import { listSuccessions } from "./matching.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
-import { checkInlineFiles, checkInternalNetworks } from "./stale-containers.ts";
+import { checkFileServers, checkInlineFiles, checkInternalNetworks } from "./stale-containers.ts";
 
 export interface Plan extends DataPlan {
   /** What happens to everything that is not copied, in words. */
@@ -33,6 +33,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkDockerHostNames(situation, findings);
   await checkGateways(situation, findings);
   checkInternalNetworks(situation, findings);
+  checkFileServers(situation, findings);
   await checkAccess(situation, findings);
   findings.check();
   return { ...data, steps: findings.steps };

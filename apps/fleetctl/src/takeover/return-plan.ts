@@ -179,7 +179,7 @@ export async function planCopy(
   if (!isHere && isOfHost && (await isSharedWith(site.docker, to, from))) return undefined;
   if (isHere && isOfHost)
     findings.refuse(
-      `Docker would mount ${ofDocker}, but the data is in ${ofKeelson}. Run docker compose create in the project's original directory`,
+      `Docker would mount ${ofDocker}, but the data is in ${ofKeelson}. Run docker compose create --force-recreate in the project's original directory. If you have changed the device of a volume, first run docker compose down, and remove that volume with docker volume rm`,
     );
   if (from.kind === "missing" || from.kind === "other") return undefined;
   if (to.isMountPoint)

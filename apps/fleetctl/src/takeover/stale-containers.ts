@@ -50,22 +50,42 @@ export async function checkInlineFiles(comparison: Comparison, findings: Finding
   }
 }
 
-/** Refuses a container that mounts another volume than its file names. Data that goes there would soon be left behind. */
-export function checkVolumeNames({ project, docker, replicas }: Comparison, findings: Findings): void {
-  for (const { container } of listSuccessions(replicas, docker.containers))
-    for (const item of project.services.get(container.service)?.peek("volumes")?.items ?? []) {
+/** Returns the named volumes of the containers, each with the name and the definition that the file gives it. */
+function listNamedMounts({ project, docker, replicas }: Comparison) {
+  return listSuccessions(replicas, docker.containers).flatMap(({ container }) =>
+    (project.services.get(container.service)?.peek("volumes")?.items ?? []).flatMap((item) => {
       const key = item.peek("source")?.text;
       const target = item.peek("target")?.text;
-      if (item.peek("type")?.text !== "volume" || key === undefined || target === undefined) continue;
+      if (item.peek("type")?.text !== "volume" || key === undefined || target === undefined) return [];
       const definition = project.root.peek("volumes")?.fields.get(key);
-      if (definition === undefined) continue;
-      const wanted = nameVolume(container.project ?? project.name, key, definition);
       const mount = container.mounts.find((one) => one.target === posix.resolve("/", target));
-      if (mount !== undefined && mount.name !== wanted)
-        findings.refuse(
-          `${container.name} mounts ${mount.name} at ${mount.target}, but the file names ${wanted}. Run docker compose create --force-recreate`,
-        );
-    }
+      if (definition === undefined || mount === undefined) return [];
+      return { container, mount, definition, wanted: nameVolume(container.project ?? project.name, key, definition) };
+    }),
+  );
+}
+
+/** Refuses a container that mounts another volume than its file names. Data that goes there would soon be left behind. */
+export function checkVolumeNames(comparison: Comparison, findings: Findings): void {
+  for (const { container, mount, wanted } of listNamedMounts(comparison))
+    if (mount.name !== wanted)
+      findings.refuse(
+        `${container.name} mounts ${mount.name} at ${mount.target}, but the file names ${wanted}. Run docker compose create --force-recreate`,
+      );
+}
+
+/** Refuses a volume that the file puts on a file server, while Docker has it on another one or in a directory. */
+export function checkFileServers(comparison: Comparison, findings: Findings): void {
+  for (const { mount, definition } of listNamedMounts(comparison)) {
+    const wanted = definition.peek("driver_opts");
+    const isOfHost = wanted?.peek("device") === undefined || /\br?bind\b/.test(wanted.peek("o")?.text ?? "");
+    if (isOfHost) continue;
+    const keys = ["type", "device", "o"].filter((key) => wanted.peek(key)?.text !== mount.driverOptions?.[key]);
+    if (keys.length > 0)
+      findings.refuse(
+        `Docker has created ${mount.name} with other driver_opts than the file has (${keys.join(", ")}), so the two may have different data. Write Docker's into the file (see: docker volume inspect). Or, if the file's place has the current data, run docker compose down and docker volume rm ${mount.name}, and create the containers again`,
+      );
+  }
 }
 
 /** Refuses a container that would open a port again. Docker's computer may have an older `.env` or included file. */
@@ -93,14 +113,4 @@ export function checkInternalNetworks({ project, docker, replicas }: Comparison,
         `Docker's network ${wanted.name} is ${wanted.isInternal ? "not " : ""}internal, but the file says the opposite. Correct the file, or have Docker create that network again: remove it with docker network rm while the containers are stopped, and recreate them with --force-recreate`,
       );
     }
-}
-
-/** Refuses a volume that has moved to a file server, while Docker still has its old directory under that name. */
-export function checkFileServers({ docker, replicas }: Comparison, findings: Findings): void {
-  for (const { container, replica } of listSuccessions(replicas, docker.containers))
-    for (const { name, source, target } of container.mounts)
-      if (source !== undefined && replica.mounts.some((one) => one.target === target && one.kind === "device"))
-        findings.refuse(
-          `${name} is on a file server, but Docker still has an outdated directory for it. Run docker compose down and docker volume rm ${name}, and create the containers again`,
-        );
 }
