@@ -10,7 +10,11 @@ function check(exists: boolean | undefined, ready: number) {
     client: { machines: async () => [{ id: "1".repeat(32), name: "m1" }] },
     services: { call: async () => ({ exists }) },
   } as unknown as Context;
-  const service = { name: "shop-web", ready, volumes: [{ name: path, path, machine: "m1" }] } as ServiceEntity;
+  const service = {
+    name: "shop-web",
+    ready,
+    volumes: [{ name: path, path, machine: "m1" }],
+  } as unknown as ServiceEntity;
   return requireOriginPaths(context, { paths: [{ source: "./web.conf", path }], keepsPorts: true }, [service]);
 }
 

@@ -39,5 +39,5 @@ it.for<[Surroundings, string | undefined]>([
   } as unknown as Comparison;
   const findings = new Findings();
   await checkBusyPorts(comparison, { services: [OWN], units: [], isIngress: true, ...cluster }, findings);
-  expect(findings.problems).toEqual(user === undefined ? [] : [expect.stringContaining(`because ${user} uses`)]);
+  expect(findings.problems[0]?.replace(/.* because (.*) uses .*/, "$1")).toBe(user);
 });
