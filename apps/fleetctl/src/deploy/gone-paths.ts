@@ -3,6 +3,7 @@ import { lstat } from "node:fs/promises";
 import type { Origin } from "@keelson/compose";
 import { isMissing, readOptional } from "@keelson/host/optional";
 import type { ServiceEntity } from "@keelson/services/client";
+import { listVolumes } from "@keelson/services/definition";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { inspectPaths } from "./machine-paths.ts";
@@ -29,10 +30,16 @@ export async function requireOriginPaths(
   const id = (await readOptional("/etc/machine-id"))?.trim();
   const machines = await context.client.machines().catch(ifUnanswered([]));
   const here = machines.find((machine) => machine.id === id)?.name;
-  for (const { name, volumes = [] } of services.filter(({ ready }) => ready > 0))
-    for (const volume of volumes.filter(({ path }) => origin.paths.some((one) => one.path === path)))
+  const units = await context.client.units().catch(ifUnanswered([]));
+  for (const { name, volumes = [] } of services.filter(({ ready }) => ready > 0)) {
+    // The volumes of a service include those of its earlier revisions.
+    const replicas = units.filter((unit) => unit.name.startsWith(`${name}@`));
+    const needed = replicas.flatMap((unit) => listVolumes(unit.options, unit.name)).map(({ path }) => path);
+    const fromDocker = volumes.filter(({ path }) => origin.paths.some((one) => one.path === path));
+    for (const volume of fromDocker.filter(({ path }) => needed.includes(path)))
       if (await isGone(context, volume, here))
         throw new CommandError(
           `${volume.path} is gone from ${volume.machine}, so the running version of ${name} could not start again if this deploy failed. Put it back until a version without it runs, or add --no-revert`,
         );
+  }
 }
