@@ -66,6 +66,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const docker = new Computer("the server");
     const run = docker.run.bind(docker);
     vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) => {
+      if (script.includes("HasBeenManuallyStopped")) return rest[0]?.[0] === "told-to-stop" ? "yes" : "";
       if (script.includes("daemon.json")) return daemonJson;
       if (script.includes('$5 == "/"')) return rootMount;
       return / diff /.test(script) ? changes : await run(script, ...rest);
@@ -208,6 +209,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     [{ restart: "on-failure:3" }, false],
     [{ restart: "unless-stopped" }, true],
     [{ exitCode: 143 }, true],
+    [{ id: "told-to-stop" }, true],
+    [{ startedAt: "0001-01-01T00:00:00Z" }, true],
   ])("tells whether a stopped container with %j is held back: %s", async ([state, isRefused]) => {
     const containers = [containerOf("web"), containerOf("web", { ...state, number: 2, isRunning: false })];
     const planned = plan({}, [], { docker: { containers, others: [], volumes: new Map() } });

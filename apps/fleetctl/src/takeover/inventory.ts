@@ -87,6 +87,11 @@ const ATTEMPTS = 5;
 /** Reports whether a path is one of the volumes in Docker's own directory. */
 export const isInDataRoot = (path: string): boolean => /\/volumes\/[^/]+\/_data$/.test(path);
 
+export const hasStarted = ({ startedAt }: DockerContainer): boolean => !startedAt.startsWith("0001-");
+
+export const restartsAlways = ({ restart }: DockerContainer): boolean =>
+  restart === "always" || restart === "unless-stopped";
+
 /** @param program the command line of the client. @throws CommandError */
 export async function readInventory(docker: Computer, program = DOCKER): Promise<Inventory> {
   const inspect = async <T>(kind: string, list: string): Promise<T[]> => {

@@ -1,19 +1,20 @@
 // Decides what a takeover does with each container, mount and port that Docker reports. It changes nothing.
 import { nameOf, type Project } from "@keelson/compose";
 import { CommandError } from "../io.ts";
-import { checkAccess, isPublic } from "./access.ts";
+import { checkAccess } from "./access.ts";
 import { checkDaemonSettings } from "./daemon-settings.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
 import { checkHostPaths } from "./host-paths.ts";
 import { checkDockerHostNames, checkGateways } from "./identity.ts";
-import type { DockerContainer } from "./inventory.ts";
+import { restartsAlways } from "./inventory.ts";
 import { explainLooseFiles, listLooseFiles, readChanges } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
 import { checkFileServers, checkInlineFiles, checkInternalNetworks } from "./stale-containers.ts";
+import { checkStoppedContainers } from "./stopped-services.ts";
 
 export interface Plan extends DataPlan {
   /** What happens to everything that is not copied, in words. */
@@ -24,6 +25,7 @@ export interface Plan extends DataPlan {
 export async function planTakeover(situation: Situation): Promise<Plan> {
   const findings = new Findings();
   checkContainers(situation, findings);
+  await checkStoppedContainers(situation, findings);
   await checkSettings(situation, findings);
   await checkInlineFiles(situation, findings);
   await checkDaemonSettings(situation, findings);
@@ -61,21 +63,8 @@ export function requireContainers(site: Site, project: Project, docker: DockerPr
   findings.check();
 }
 
-/** The exit codes after SIGKILL and SIGTERM. */
-const STOPPED_CODES = [137, 143];
-
-const restartsAlways = ({ restart }: DockerContainer): boolean => restart === "always" || restart === "unless-stopped";
-
-/** Reports whether a container is stopped, and is not a task that has finished. */
-const isHeldBack = (container: DockerContainer): boolean =>
-  !container.isRunning &&
-  (restartsAlways(container) || STOPPED_CODES.includes(container.exitCode) || isPublic(container));
-
 function checkContainers({ project, docker, replicas }: Situation, findings: Findings): void {
   const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
-  if (successors.some(({ isRunning }) => isRunning))
-    for (const { name } of successors.filter(isHeldBack))
-      findings.refuse(`${name} is stopped, but its service would start. Start it, or give the service a profile`);
   for (const { name, restart, service } of successors.filter(restartsAlways)) {
     const definition = project.services.get(service);
     if ((definition?.peek("restart") ?? definition?.peek("deploy")?.peek("restart_policy")) === undefined)

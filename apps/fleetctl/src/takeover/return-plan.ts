@@ -28,6 +28,7 @@ import {
   checkInternalNetworks,
   checkVolumeNames,
 } from "./stale-containers.ts";
+import { checkStoppedServices } from "./stopped-services.ts";
 import type { Copy } from "./transfer.ts";
 
 /** @throws CommandError with all problems */
@@ -38,6 +39,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const stored = volumes.filter(({ state }) => state !== "removed");
   const units = await context.client.units();
   const definitions = await checkDeployed(situation, findings);
+  checkStoppedServices(definitions, services, situation.forgetData, findings);
   const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);

@@ -6,7 +6,7 @@ import { quoteShellWord } from "@keelson/types";
 import { DOCKER } from "./computer.ts";
 import { listClosedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
-import type { DockerContainer } from "./inventory.ts";
+import { hasStarted } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import type { Comparison } from "./situation.ts";
 
@@ -30,8 +30,6 @@ function listInlineFiles({ root, services, lookup }: Project, service: string): 
     }
   return files;
 }
-
-const hasStarted = ({ startedAt }: DockerContainer): boolean => !startedAt.startsWith("0001-");
 
 /** Refuses a container whose copy of a secret or a config differs from the files. It may hold a revoked password. */
 export async function checkInlineFiles(comparison: Comparison, findings: Findings): Promise<void> {

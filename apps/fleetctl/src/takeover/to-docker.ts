@@ -1,7 +1,6 @@
 // `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in
 // place.
 import { type Project, type ProjectOptions } from "@keelson/compose";
-import type { ServiceEntity } from "@keelson/services/client";
 import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
 import { checkLayers } from "./deployed-layers.ts";
@@ -56,19 +55,10 @@ export async function returnToDocker(
     const isUndo = before?.phase === "switched";
     await handBack(context, site, project, record, { isUndo, confirm: () => stopAndCheck(situation) });
   }
-  warnBeforeComposeUp(context, services);
   context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
   );
   return 0;
-}
-
-/** Warns of the stopped services, which `docker compose up` would start. */
-function warnBeforeComposeUp({ io }: Context, services: readonly ServiceEntity[]): void {
-  const isAllStopped = services.every(({ stopped }) => stopped !== undefined);
-  if (isAllStopped) return;
-  for (const { name } of services.filter(({ stopped }) => stopped))
-    io.err(`WARNING: ${name} was stopped, but docker compose up starts it unless you name the other services`);
 }
 
 /** The copy may have taken hours, and a program may also write files when it stops. @throws CommandError */

@@ -1,0 +1,57 @@
+// Both directions start every service of the file. One that the user has stopped, such as an admin tool, must not return.
+import type { ServiceEntity } from "@keelson/services/client";
+import type { Definition } from "@keelson/services/definition";
+import { isPublic } from "./access.ts";
+import { type Computer, DOCKER } from "./computer.ts";
+import type { Findings } from "./findings.ts";
+import { type DockerContainer, hasStarted, restartsAlways } from "./inventory.ts";
+import { listSuccessions } from "./matching.ts";
+import type { Comparison } from "./situation.ts";
+
+/** The exit codes after SIGKILL and SIGTERM. */
+const STOPPED_CODES = [137, 143];
+
+/** Docker records whether a container was told to stop, but `docker inspect` leaves that out. */
+const PRINT_IF_TOLD = `root=$(${DOCKER} info --format '{{.DockerRootDir}}')
+grep -o '"HasBeenManuallyStopped":true' "$root/containers/$1/config.v2.json" || :`;
+
+/** Reports whether a container that is not running is a task that has ended by itself. */
+async function hasFinished(docker: Computer, container: DockerContainer): Promise<boolean> {
+  if (!hasStarted(container) || restartsAlways(container) || isPublic(container)) return false;
+  if (STOPPED_CODES.includes(container.exitCode)) return false;
+  return (await docker.run(PRINT_IF_TOLD, [container.id])) === "";
+}
+
+/** Refuses a takeover that would start a stopped container, unless the whole project is stopped. */
+export async function checkStoppedContainers(
+  { site, docker, replicas }: Comparison,
+  findings: Findings,
+): Promise<void> {
+  const containers = listSuccessions(replicas, docker.containers).map(({ container }) => container);
+  const stopped = containers.filter(({ isRunning }) => !isRunning);
+  if (stopped.length === containers.length) return;
+  for (const container of stopped)
+    if (!(await hasFinished(site.docker, container)))
+      findings.refuse(
+        `${container.name} is stopped, but its service would start. Start it, or give the service a profile`,
+      );
+}
+
+/**
+ * Refuses a way back that would start a service that is stopped, scaled to 0 or destroyed, unless all of them are.
+ * @param definitions the services of the file
+ */
+export function checkStoppedServices(
+  definitions: readonly Pick<Definition, "name" | "settings" | "runtime">[],
+  services: readonly Pick<ServiceEntity, "name" | "wanted">[],
+  forgetData: readonly string[],
+  findings: Findings,
+): void {
+  const starting = definitions.filter(({ settings, runtime }) => !runtime.isJob && settings.replicas !== 0);
+  const stopped = starting.filter(({ name }) => !services.some((one) => one.name === name && one.wanted > 0));
+  if (stopped.length === starting.length) return;
+  for (const { name } of stopped.filter((one) => !forgetData.includes(`${one.name}:stopped`)))
+    findings.refuse(
+      `${name} is not running, but docker compose up would start it. Give the service a profile in the file. To have it started, add --forget-data ${name}:stopped`,
+    );
+}
