@@ -105,6 +105,12 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, [dataAt("/uploads", "root/uploads")])).rejects.toThrow(`write ${root}/uploads in`);
   });
 
+  it("refuses to copy a directory of the host behind an external volume", async () => {
+    const device = `${root}/uploads`;
+    const mounts = [mountOf("scans", "/scans", { source: device, driverOptions: { device, o: "bind" } })];
+    await expect(plan({ mounts }, [dataAt("/scans", "keelson/scans")])).rejects.toThrow(`scans stands for ${device}`);
+  });
+
   it("refuses data that would stay behind, until the user names it", async () => {
     const mounts = [
       mountOf("plugin", "/a", { source: undefined }),

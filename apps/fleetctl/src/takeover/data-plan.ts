@@ -9,7 +9,7 @@ import { THIS_MACHINE } from "./computer.ts";
 import { placeCopy } from "./disks.ts";
 import type { Findings } from "./findings.ts";
 import { checkInactiveServices } from "./inactive-services.ts";
-import { isInDataRoot } from "./inventory.ts";
+import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import {
   isOnlyRead,
   listReaders,
@@ -66,6 +66,10 @@ export async function planData(situation: Situation, findings: Findings): Promis
 const isBetweenHostPaths = ({ name, ofKeelson }: Pair): boolean =>
   name.startsWith("/") && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY));
 
+/** Reports whether Docker's side of a pair is a volume that was created with `o=bind`. */
+const isBoundVolume = ({ ofDocker }: Pair, containers: readonly DockerContainer[]): boolean =>
+  containers.some(({ mounts }) => mounts.some(({ driverOptions }) => driverOptions?.["device"] === ofDocker));
+
 /** Decides for each pair whether its data is copied, is used in place, or needs neither. */
 async function planPairs(situation: Situation, pairs: readonly Pair[], findings: Findings) {
   const { site, docker, forgetData } = situation;
@@ -88,6 +92,10 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
     else if (site.address === undefined && isBetweenHostPaths(pair))
       findings.refuse(
         `Docker has mounted ${name}, but the file now means ${ofKeelson}. If that is because of ~ or a variable, write ${name} in the file. If you have changed the path, run docker compose up -d first`,
+      );
+    else if (site.address === undefined && isBoundVolume(pair, docker.containers))
+      findings.refuse(
+        `the volume ${name} stands for ${ofDocker}, but the file does not say so, and the services would get a copy. Mount ${ofDocker} by its path instead, and run docker compose up -d`,
       );
     else {
       copies.push(planCopy(situation, pair, from, to, findings));
