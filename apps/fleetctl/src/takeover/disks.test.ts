@@ -1,6 +1,6 @@
 import type { Mount } from "@keelson/host/proc";
 import { expect, it } from "vitest";
-import { placeCopy } from "./disks.ts";
+import { isInsideRamDisk, placeCopy } from "./disks.ts";
 
 const USUAL = "/var/lib/rkt/volumes/shop_db";
 const mountOf = (number: string, mount: string, root = "/"): Mount => ({
@@ -26,4 +26,18 @@ it.for<[string, string, Mount[], string | undefined]>([
   ["on a disk of its own", "/var/lib/docker", [mountOf("2", "/var/lib/docker")], undefined],
 ])("places the copy if Docker's data is %s", ([, root, mounts, place]) => {
   expect(placeCopy([mountOf("1", "/"), ...mounts], `${root}/volumes/shop_db/_data`, USUAL)).toBe(place);
+});
+
+it.for([
+  ["/mnt/ram/cache", true],
+  ["/mnt/ram", false],
+  ["/srv/cache", false],
+  ["/tmp/cache", false],
+] as const)("tells whether a reboot deletes the volume %s: %s", ([path, expected]) => {
+  const lines = [
+    "1 0 8:1 / / rw - ext4 /dev/sda1 rw",
+    "2 1 0:9 / /mnt/ram rw - tmpfs none rw",
+    "3 1 0:8 / /tmp rw - tmpfs none rw",
+  ];
+  expect(isInsideRamDisk(parseMountTable(lines.join("\n")), path)).toBe(expected);
 });

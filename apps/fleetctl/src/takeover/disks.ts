@@ -1,6 +1,7 @@
-// Keeps a volume on its disk, if the user has given Docker another one than the system's. This function is pure.
+// Decisions that depend on the disk on which Docker has its data. These functions are pure.
 import { posix } from "node:path";
 import type { Mount } from "@keelson/host/proc";
+import { isScratchPath } from "@keelson/unit";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 
 /** At the top of such a disk. */
@@ -9,6 +10,13 @@ const STORE = "keelson-volumes";
 function findMount(mounts: readonly Mount[], path: string): Mount | undefined {
   const above = mounts.filter(({ mount }) => isWithin(path, mount));
   return above.toSorted((a, b) => a.mount.length - b.mount.length).at(-1);
+}
+
+/** Reports whether a reboot deletes a directory that would count as a volume. A mount point itself stays. */
+export function isInsideRamDisk(mounts: readonly Mount[], path: string): boolean {
+  const disk = findMount(mounts, path);
+  if (disk === undefined || disk.mount === path || isScratchPath(path)) return false;
+  return disk.type === "tmpfs" || disk.type === "ramfs";
 }
 
 /**

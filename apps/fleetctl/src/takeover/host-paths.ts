@@ -1,7 +1,9 @@
 // Checks that a path of the server means the same directory to the services as it does to Docker's containers.
+import { readMountTable } from "@keelson/host/proc";
 import { quoteShellWord } from "@keelson/types";
 import { isWithin } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
+import { isInsideRamDisk } from "./disks.ts";
 import type { Findings } from "./findings.ts";
 import { listSuccessions } from "./matching.ts";
 import { probe } from "./paths.ts";
@@ -37,11 +39,15 @@ export async function checkHostPaths(situation: Situation, findings: Findings): 
   }
 }
 
-/** Docker creates a missing directory whenever it starts a container, but Keelson leaves /run and /dev to the machine. */
+/**
+ * Docker creates a missing directory whenever it starts a container, but Keelson leaves /run and /dev to the
+ * machine, and takes any other missing directory for lost data.
+ */
 async function checkCreatedAtBoot({ site }: Situation, source: string, isWritable: boolean, findings: Findings) {
   const { path, kind, isMountPoint } = await probe(site.docker, source);
   const isOfKernel = OF_KERNEL.test(path);
-  if (!IN_MEMORY.test(path) || kind === "file" || kind === "other" || (isOfKernel && isMountPoint)) return;
+  const isInMemory = IN_MEMORY.test(path) || (site.address === undefined && isInsideRamDisk(readMountTable(), path));
+  if (!isInMemory || kind === "file" || kind === "other" || (isOfKernel && isMountPoint)) return;
   // Files that no container can have written show that the machine provides the directory.
   if (kind === "directory" && (isOfKernel || !isWritable)) return;
   const created = (await THIS_MACHINE.run(LIST_CREATED)).split("\n");
