@@ -111,6 +111,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, [dataAt("/scans", "keelson/scans")])).rejects.toThrow(`scans stands for ${device}`);
   });
 
+  it("refuses to freeze a secret that a container can change", async () => {
+    const secret = mountOf(`${root}/uploads/photo`, "/run/secrets/users", { isWritable: false });
+    const mounts = [mountOf(`${root}/uploads`, "/uploads"), secret];
+    const ours = [dataAt("/uploads", "uploads"), { target: secret.target, kind: "sent" } as const];
+    await expect(plan({ mounts }, ours)).rejects.toThrow(`a container can write to ${secret.name}`);
+    await expect(plan({ mounts }, ours, { forgetData: [secret.name] })).resolves.toMatchObject({ copies: [] });
+  });
+
   it("refuses data that would stay behind, until the user names it", async () => {
     const mounts = [
       mountOf("plugin", "/a", { source: undefined }),
