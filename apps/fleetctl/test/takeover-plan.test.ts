@@ -529,7 +529,8 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const all = mountOf(`${root}/docker`, "/source", { isWritable: false });
     const ours = [dataAt("/db", "keelson/db"), { target: "/source", kind: "machine", path: all.name } as const];
     await expect(plan({ mounts: [volume, all] }, ours)).rejects.toThrow("shop-web-1 reads data that is copied");
-    const others = [containerOf("backup", { mounts: [all] })];
+    // Docker starts such a container again at the next boot.
+    const others = [containerOf("backup", { mounts: [all], isRunning: false, restart: "always" })];
     const docker = { containers: [containerOf("web", { mounts: [volume] })], others, volumes: new Map() };
     await expect(plan({}, ours, { docker })).rejects.toThrow("--forget-data shop-backup-1");
     await expect(plan({}, ours, { docker, forgetData: ["shop-backup-1"] })).resolves.toMatchObject({ steps: [] });

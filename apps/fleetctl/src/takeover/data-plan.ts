@@ -132,7 +132,7 @@ function checkReaders(
   const readers = [...docker.others, ...own.map(({ container, mount }) => ({ ...container, mounts: [mount] }))];
   for (const { name } of listReaders(readers, sources).filter((reader) => !forgetData.includes(reader.name)))
     findings.refuse(
-      `${name} reads data that is copied, and would keep seeing Docker's old copy. Stop it, or remove that mount. If it does not need the current data, add --forget-data ${quoteShellWord(name)}`,
+      `${name} reads data that is copied, and would keep seeing Docker's old copy. Stop it and run docker update --restart=no ${quoteShellWord(name)}, or remove that mount. If it does not need the current data, add --forget-data ${quoteShellWord(name)}`,
     );
 }
 

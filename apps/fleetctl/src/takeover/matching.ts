@@ -142,9 +142,9 @@ export function listUsers(containers: readonly DockerContainer[], sources: reado
   return containers.filter(({ mounts }) => mounts.some((mount) => touches(mount, sources)));
 }
 
-/** Returns the running containers that would go on reading Docker's side of some copies. */
+/** Returns the containers that would go on reading Docker's side of some copies, now or after the next boot. */
 export function listReaders(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
-  return listUsers(containers, sources).filter(({ isRunning }) => isRunning);
+  return listUsers(containers, sources).filter(({ isRunning, restart }) => isRunning || restart === "always");
 }
 
 /** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */
