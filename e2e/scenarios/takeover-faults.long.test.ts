@@ -266,6 +266,11 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     expect(said).toMatch(/Your copy of \.\/uploads differs .* is not sent\. To send it, run rsync/);
     expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("photo\n");
     expect(await inAlbum("fleetctl deploy .")).toBe("album-web: unchanged\n");
+    const mountPart = (name: string) =>
+      inAlbum(`echo '${ALBUM.replace("/uploads]", `/uploads, ./uploads/${name}:/part:ro]`)}' >part.yaml
+        echo changed >uploads/${name}; fleetctl deploy --dry-run part.yaml`);
+    await expect(mountPart("new")).rejects.toThrow("./uploads/new, which is inside a directory that came from Docker");
+    expect(await mountPart("photo")).toContain("Your copy of ./uploads/photo differs");
     await inAlbum("rm /var/lib/rkt/projects/album/uploads/photo; fleetctl rollback album");
     expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("");
   });

@@ -12,7 +12,7 @@ export { locateCopy } from "./translate/copies.ts";
 export { GUARD_KEYS } from "./translate/ingress/guard.ts";
 export { describeNetwork } from "./translate/membership.ts";
 export { nameAnonymousVolume, nameVolume, OF_MACHINE } from "./translate/mount.ts";
-export { nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
+export { locateInside, nameSource, type Origin, type OriginPath } from "./translate/origin.ts";
 export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";
 export { listServiceKeys } from "./translate/pre-start.ts";

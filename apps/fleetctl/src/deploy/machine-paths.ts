@@ -1,5 +1,7 @@
 // Asks all machines what they have at some paths.
+import { lstat } from "node:fs/promises";
 import { ApiError, type MachineEntity } from "@keelson/fleet/client";
+import { isMissing, readOptional } from "@keelson/host/optional";
 import { forEachParallel } from "@keelson/types";
 import { ifUnanswered } from "../if-unanswered.ts";
 import type { Context } from "../io.ts";
@@ -31,4 +33,20 @@ export async function inspectPaths({ client, services }: Context, paths: readonl
     }
   });
   return found;
+}
+
+/** Returns this computer, if it is a machine of the cluster. */
+export async function findThisMachine({ client }: Context): Promise<MachineEntity | undefined> {
+  const id = (await readOptional("/etc/machine-id"))?.trim();
+  return (await client.machines().catch(ifUnanswered([]))).find((machine) => machine.id === id);
+}
+
+/**
+ * Reports whether the machine with a name is known to have nothing at a path. fleetd cannot see the home directories,
+ * where many projects are, so this computer looks for itself if it is that machine.
+ */
+export async function lacksPath(context: Context, name: string, path: string): Promise<boolean> {
+  if ((await findThisMachine(context))?.name === name) return await lstat(path).then(() => false, isMissing);
+  const found = await inspectPaths(context, [path]);
+  return found.some(({ machine, exists }) => machine.name === name && exists === false);
 }

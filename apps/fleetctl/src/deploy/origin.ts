@@ -1,18 +1,17 @@
 // What a deploy must know about a project that was taken over from Docker.
 import { realpath } from "node:fs/promises";
 import { posix, resolve } from "node:path";
-import { nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
+import { locateInside, nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
 import { ApiError } from "@keelson/fleet/client";
-import { readOptional } from "@keelson/host/optional";
 import type { ServiceEntity } from "@keelson/services/client";
 import { quoteShellWord } from "@keelson/types";
 import { containerMounts } from "@keelson/unit";
-import { isBelow, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
-import { ifUnanswered, isUnsupported } from "../if-unanswered.ts";
+import { isBelow, isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
+import { isUnsupported } from "../if-unanswered.ts";
 import type { Context } from "../io.ts";
 import { locateRecord, type StoredOrigin } from "../takeover/record.ts";
 import { digestFiles, NOTHING } from "./digest.ts";
-import { inspectPaths } from "./machine-paths.ts";
+import { findThisMachine, inspectPaths, lacksPath } from "./machine-paths.ts";
 
 /** Returns the origin of a project whose relative paths release 0.6.0 has copied to `paths`. */
 export function describeCopies(project: string, paths: readonly string[]): StoredOrigin {
@@ -51,20 +50,39 @@ export async function readOrigin(
   });
   const origin = answer?.origin ?? (await findEarlierTakeover(context, project.name, own, isDryRun));
   if (origin === undefined) return undefined;
-  const id = (await readOptional("/etc/machine-id"))?.trim();
-  const isMachine = (await context.client.machines().catch(ifUnanswered([]))).some((machine) => machine.id === id);
+  const isMachine = (await findThisMachine(context)) !== undefined;
   const volumes = own.flatMap((service) => service.volumes ?? []);
+  const later = listLaterPaths(project, origin);
   const paths: OriginPath[] = [];
-  for (const { source, path, digest } of origin.paths) {
+  for (const one of [...origin.paths, ...later]) {
+    const { source, path, digest } = one;
     const local = resolve(project.directory, source);
     const found = isMachine && (await isSameFile(local, path)) ? NOTHING : await digestFiles(local);
-    const machine = volumes.find((volume) => volume.path === path)?.machine ?? "MACHINE";
+    const machine = volumes.find((volume) => isWithin(path, volume.path))?.machine ?? "MACHINE";
     const isSame = found === NOTHING || (found !== undefined && found === digest);
     const warning = isSame ? undefined : explainUnsent(project, local, `${machine}:${path}`, found);
-    paths.push({ source, path, warning, isRepeated: found === undefined });
+    const isMissing = later.includes(one) && (await lacksPath(context, machine, path));
+    const problem = isMissing ? explainMissing(source, `${machine}:${path}`) : undefined;
+    paths.push({ source, path, warning, isRepeated: found === undefined, problem });
   }
   return { paths, keepsPorts: origin.keepsPorts };
 }
+
+/** Returns the parts of Docker's directories that the file has begun to mount by themselves. */
+function listLaterPaths(project: Project, { paths }: StoredOrigin): StoredOrigin["paths"] {
+  const mounts = [...project.services.values()].flatMap((service) => service.peek("volumes")?.items ?? []);
+  const nodes = mounts
+    .filter((mount) => mount.peek("type")?.text === "bind")
+    .flatMap((mount) => mount.peek("source") ?? []);
+  const sources = new Set(nodes.map(({ filePath }) => nameSource(project.directory, filePath)));
+  return [...sources].flatMap((source) => {
+    const path = locateInside(paths, source);
+    return path === undefined || paths.some((one) => one.source === source) ? [] : { source, path };
+  });
+}
+
+const explainMissing = (source: string, remote: string): string =>
+  `has ${source}, which is inside a directory that came from Docker, and so is not sent. Create ${remote}, or copy your files there`;
 
 async function isSameFile(a: string, b: string): Promise<boolean> {
   const resolveLinks = (path: string) => realpath(path).catch(() => path);
@@ -81,5 +99,5 @@ function explainUnsent(project: Project, local: string, remote: string, digest: 
   const slash = project.host.stat(local)?.isDirectory === true ? "/" : "";
   const state = digest === undefined ? "is too large to be compared" : `differs from Docker's (checksum ${digest})`;
   const command = `rsync -rt ${quoteShellWord(source + slash)} ${quoteShellWord(`root@${remote}${slash}`)}`;
-  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. To send it, run ${command}, and then fleetctl restart`;
+  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. To send it, run ${command}, which overwrites the files there, and then fleetctl restart`;
 }

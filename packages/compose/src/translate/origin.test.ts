@@ -36,6 +36,7 @@ it.for([
 
 it("treats a later mount by its place", () => {
   expect(translate("volumes: [./uploads/new:/a]").unit).toContain("Volume=/srv/shop/uploads/new:/a:rw");
+  expect(translate("volumes: [./uploads/new:/a:ro]").unit).toContain("rt-create existing /srv/shop/uploads/new");
   expect(translate("volumes: [./b.conf:/a:ro]").unit).toContain("Volume=./b.conf:/a:ro");
   expect(translate("volumes: [.:/a]").errors.join()).toContain("its part ./uploads came from Docker");
 });

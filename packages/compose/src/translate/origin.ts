@@ -17,6 +17,8 @@ export interface OriginPath {
   readonly warning?: string;
   /** Whether each deploy repeats that warning, because it cannot tell when the content changes again. */
   readonly isRepeated?: boolean;
+  /** Set if no service may mount it. */
+  readonly problem?: string;
 }
 
 export interface Origin {
@@ -45,18 +47,25 @@ function findPath({ out, source }: Mount, { paths }: Origin): OriginPath | undef
   return paths.find((one) => isInProject(one) && !isCopy(one) && (one.source === named || one.path === source));
 }
 
+/** Returns where the machine has a relative path, if that is a part of a directory from Docker. */
+export function locateInside(paths: readonly OriginPath[], source: string): string | undefined {
+  const outer = paths.find((one) => isWithin(source, one.source));
+  return outer && posix.join(outer.path, source.slice(outer.source.length));
+}
+
 /** Returns a mount with the machine's path as its source if its files came from Docker, or else the same mount. */
 export function relocate(mount: Mount, origin: Origin | undefined): Mount {
   if (origin === undefined) return mount;
   const { node, source, isReadOnly } = mount;
   const found = findPath(mount, origin);
-  if (found?.warning !== undefined) node[found.isRepeated ? "warnOfRisk" : "warn"](found.warning);
+  if (found?.problem !== undefined) node.refuse(found.problem);
+  else if (found?.warning !== undefined) node[found.isRepeated ? "warnOfRisk" : "warn"](found.warning);
   if (found !== undefined) return { ...mount, source: found.path, isFromDocker: true };
   if (!source.startsWith(".")) return mount;
   if (origin.requires === "all" || (origin.requires === "writable" && !isReadOnly))
     node.refuse(`has ${source}, which Docker does not mount. Run docker compose up -d, so that its containers match`);
-  const outer = origin.paths.find((one) => isWithin(source, one.source));
-  if (outer !== undefined) return { ...mount, source: posix.join(outer.path, source.slice(outer.source.length)) };
+  const path = locateInside(origin.paths, source);
+  if (path !== undefined) return { ...mount, source: path, isFromDocker: true };
   const inner = origin.paths.find((one) => isWithin(one.source, source));
   if (inner !== undefined)
     node.refuse(
