@@ -34,10 +34,6 @@ it.for([
   ["/srv/cache", false],
   ["/tmp/cache", false],
 ] as const)("tells whether a reboot deletes the volume %s: %s", ([path, expected]) => {
-  const lines = [
-    "1 0 8:1 / / rw - ext4 /dev/sda1 rw",
-    "2 1 0:9 / /mnt/ram rw - tmpfs none rw",
-    "3 1 0:8 / /tmp rw - tmpfs none rw",
-  ];
-  expect(isInsideRamDisk(parseMountTable(lines.join("\n")), path)).toBe(expected);
+  const inMemory = ["/mnt/ram", "/tmp"].map((mount) => ({ ...mountOf("0:9", mount), type: "tmpfs" }));
+  expect(isInsideRamDisk([mountOf("8:1", "/"), ...inMemory], path)).toBe(expected);
 });
