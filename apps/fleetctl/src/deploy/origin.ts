@@ -74,7 +74,8 @@ function listLaterPaths(project: Project, { paths }: StoredOrigin): StoredOrigin
   const nodes = mounts
     .filter((mount) => mount.peek("type")?.text === "bind")
     .flatMap((mount) => mount.peek("source") ?? []);
-  const sources = new Set(nodes.map(({ filePath }) => nameSource(project.directory, filePath)));
+  const relative = nodes.filter(({ text }) => text.startsWith("."));
+  const sources = new Set(relative.map(({ filePath }) => nameSource(project.directory, filePath)));
   return [...sources].flatMap((source) => {
     const path = locateInside(paths, source);
     return path === undefined || paths.some((one) => one.source === source) ? [] : { source, path };
