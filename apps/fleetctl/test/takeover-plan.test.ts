@@ -119,6 +119,21 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, ours, { forgetData: [secret.name] })).resolves.toMatchObject({ copies: [] });
   });
 
+  it("needs a container to find the data of a service without replicas, and does not start it", async () => {
+    const wiki = "wiki: {image: web, scale: 0, volumes: [/srv/wiki:/pages]}";
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web}, ${wiki}}\n`);
+    const situation = describeSituation({}, []);
+    const { site, project, docker, replicas } = situation;
+    expect(() => requireContainers(site, project, docker)).toThrow("docker compose create --scale wiki=1 wiki");
+    const created = containerOf("wiki", { isRunning: false, startedAt: "0001-01-01T00:00:00Z" });
+    const planned = planTakeover({
+      ...situation,
+      docker: { ...docker, containers: [...docker.containers, created] },
+      replicas: replicas.flatMap((replica) => [replica, { ...replica, service: "wiki" }]),
+    });
+    await expect(planned).resolves.toMatchObject({ copies: [] });
+  });
+
   it("refuses data that would stay behind, until the user names it", async () => {
     const mounts = [
       mountOf("plugin", "/a", { source: undefined }),

@@ -14,7 +14,7 @@ import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
 import { checkFileServers, checkInlineFiles, checkInternalNetworks } from "./stale-containers.ts";
-import { checkStoppedContainers } from "./stopped-services.ts";
+import { checkStoppedContainers, hasReplicas } from "./stopped-services.ts";
 
 export interface Plan extends DataPlan {
   /** What happens to everything that is not copied, in words. */
@@ -54,11 +54,11 @@ export function requireContainers(site: Site, project: Project, docker: DockerPr
   const findings = new Findings();
   for (const [key, service] of project.services) {
     if (project.leftOut.has(key) || docker.containers.some((one) => one.service === key && !one.isOneOff)) continue;
-    const count = service.peek("deploy")?.peek("replicas") ?? service.peek("scale");
-    if (count?.text !== "0")
-      findings.refuse(
-        `Docker has no container of the service ${key}, so its data cannot be found. Run docker compose up -d there`,
-      );
+    if (!hasReplicas(service) && service.peek("volumes") === undefined) continue;
+    const command = hasReplicas(service) ? "up -d" : `create --scale ${key}=1 ${key}`;
+    findings.refuse(
+      `Docker has no container of the service ${key}, so its data cannot be found. Run docker compose ${command} there`,
+    );
   }
   findings.check();
 }

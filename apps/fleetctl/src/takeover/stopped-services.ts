@@ -6,7 +6,7 @@ import { type Computer, DOCKER } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import { type DockerContainer, hasStarted, restartsAlways } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
-import type { Comparison } from "./situation.ts";
+import type { Comparison, Service } from "./situation.ts";
 
 /** The exit codes after SIGKILL and SIGTERM. */
 const STOPPED_CODES = [137, 143];
@@ -22,14 +22,19 @@ async function hasFinished(docker: Computer, container: DockerContainer): Promis
   return (await docker.run(PRINT_IF_TOLD, [container.id])) === "";
 }
 
+/** Reports whether the file asks for any container of a service. */
+export function hasReplicas(service: Service | undefined): boolean {
+  const count = service?.peek("deploy")?.peek("replicas") ?? service?.peek("scale");
+  return count?.text !== "0";
+}
+
 /** Refuses a takeover that would start a stopped container, unless the whole project is stopped. */
-export async function checkStoppedContainers(
-  { site, docker, replicas }: Comparison,
-  findings: Findings,
-): Promise<void> {
-  const containers = listSuccessions(replicas, docker.containers).map(({ container }) => container);
-  const stopped = containers.filter(({ isRunning }) => !isRunning);
-  if (stopped.length === containers.length) return;
+export async function checkStoppedContainers(comparison: Comparison, findings: Findings): Promise<void> {
+  const { site, project, docker, replicas } = comparison;
+  const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
+  const starting = successors.filter(({ service }) => hasReplicas(project.services.get(service)));
+  const stopped = starting.filter(({ isRunning }) => !isRunning);
+  if (stopped.length === starting.length) return;
   for (const container of stopped)
     if (!(await hasFinished(site.docker, container)))
       findings.refuse(
