@@ -134,6 +134,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(planned).resolves.toMatchObject({ copies: [] });
   });
 
+  it("refuses to leave the anonymous volume of a stopped container that no service replaces", async () => {
+    const mounts = [mountOf("a".repeat(64), "/pages", { source: `${root}/docker/db` })];
+    const containers = [containerOf("web"), containerOf("wiki", { mounts, isRunning: false })];
+    const docker = { containers, others: [], volumes: new Map() };
+    await expect(plan({}, [], { docker })).rejects.toThrow("shop-wiki-1:/pages would stay with Docker");
+    await expect(plan({}, [], { docker, forgetData: ["shop-wiki-1:/pages"] })).resolves.toMatchObject({ copies: [] });
+  });
+
   it("refuses data that would stay behind, until the user names it", async () => {
     const mounts = [
       mountOf("plugin", "/a", { source: undefined }),

@@ -1,12 +1,14 @@
-// A service in a profile may have data but no container, as after `docker compose run --rm`.
+// Services that stay with Docker may have data. One in a profile may even have no container, as after
+// `docker compose run --rm`.
 import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import { nameVolume, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
+import { isScratchPath } from "@keelson/unit";
 import { isWithin } from "@keelson/volumes/copy";
 import type { Findings } from "./findings.ts";
-import type { DockerContainer } from "./inventory.ts";
-import type { Pair } from "./matching.ts";
+import type { DockerContainer, DockerMount } from "./inventory.ts";
+import { listSuccessions, nameMount, type Pair } from "./matching.ts";
 import { hasFiles, probe } from "./paths.ts";
 import { isOfSystem } from "./same-files.ts";
 import type { Comparison, Service } from "./situation.ts";
@@ -46,17 +48,32 @@ function locateData({ site, project, docker }: Comparison, mount: Service) {
   return { name: path, path };
 }
 
-/** Refuses to leave behind the data of the services whose profiles are not active. */
+/** Returns the data of the containers that no service replaces, apart from the tools for Docker. */
+function listLeftData({ site, project, docker, replicas }: Comparison) {
+  const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
+  const left = docker.containers.filter(
+    (one) => !one.isOneOff && !successors.includes(one) && !project.leftOut.has(one.service),
+  );
+  const isData = ({ name, target, isVolume, isWritable }: DockerMount) =>
+    isWritable && (isVolume ? !isScratchPath(target) : site.address !== undefined && !isOfSystem(name));
+  return left.flatMap((container) =>
+    container.mounts
+      .filter(isData)
+      .map((mount) => ({ key: container.service, name: nameMount(container, mount), path: mount.source })),
+  );
+}
+
+/** Refuses to leave behind the data of the services that are not in the file, or whose profiles are not active. */
 export async function checkInactiveServices(comparison: Comparison, pairs: readonly Pair[], findings: Findings) {
   const { site, project, forgetData } = comparison;
-  for (const { key, mount } of listInactiveMounts(project)) {
-    const { name, path } = locateData(comparison, mount) ?? {};
+  const declared = listInactiveMounts(project).map(({ key, mount }) => ({ key, ...locateData(comparison, mount) }));
+  for (const { key, name, path } of [...declared, ...listLeftData(comparison)]) {
     if (name === undefined || path === undefined) continue;
     if (pairs.some(({ ofDocker }) => isWithin(path, ofDocker)) || !hasFiles(await probe(site.docker, path))) continue;
     if (forgetData.includes(name)) findings.plan(`leave ${name} of ${key} with Docker`);
     else
       findings.refuse(
-        `${name} would stay with Docker, because only ${key} uses it, whose profile is not active. To bring that service along, add its --profile here and to docker compose create. Otherwise add --forget-data ${quoteShellWord(name)}`,
+        `${name} would stay with Docker, because only ${key} uses it, which this deploy lacks. To bring that service along, add its file or its --profile here and to docker compose up. Otherwise add --forget-data ${quoteShellWord(name)}`,
       );
   }
 }

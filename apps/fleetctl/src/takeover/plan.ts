@@ -83,7 +83,7 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
       findings.refuse(
         `Docker runs ${name}, but this deploy has no service ${service}. Add its file or its --profile, or stop that container`,
       );
-    else findings.plan(`leave ${name} with Docker, together with any data that only it uses`);
+    else findings.plan(`leave ${name} with Docker`);
   }
 }
 
