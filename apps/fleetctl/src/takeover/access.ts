@@ -14,6 +14,7 @@ import {
   listDockerOnly,
   listGuards,
   listKeelsonOnly,
+  listOtherGuards,
   readIptablesRules,
   readNftablesRules,
 } from "./firewall-rules.ts";
@@ -21,8 +22,9 @@ import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkNetworks } from "./networks.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
-import type { Site } from "./site.ts";
 import type { Comparison, Situation } from "./situation.ts";
+
+type Parties = Pick<Comparison, "site" | "forgetData">;
 
 const INGRESS_PORTS = [80, 443];
 
@@ -68,7 +70,7 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
     findings.refuse(
       `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Add the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
     );
-  if (isElsewhere && moving.some(isPublic)) checkCopiedRules(theirs, ours, findings);
+  if (isElsewhere && moving.some(isPublic)) checkCopiedRules(situation, theirs, ours, findings);
 }
 
 /** The ingress replaces a proxy that is left out. It listens on the machine itself, so other rules apply to it. */
@@ -101,12 +103,15 @@ function checkDockerChain({ computer, ip, nft }: Firewall, exposed: DockerContai
 }
 
 /** A firewall does not move with the application. */
-function checkCopiedRules(from: Firewall, to: Firewall, findings: Findings): void {
-  const normalize = (text: string) => text.replaceAll(/ (-[io]) \S+/g, " $1");
-  const present = new Set(listGuards(to.rules).map(({ text }) => normalize(text)));
-  for (const { text } of listGuards(from.rules).filter((rule) => !present.has(normalize(rule.text))))
+function checkCopiedRules({ site, forgetData }: Parties, from: Firewall, to: Firewall, findings: Findings): void {
+  const consent = `${site.project}:firewall`;
+  if (forgetData.includes(consent)) return;
+  const normalize = (text: string) => text.replaceAll(/(?<=^| )(-[io]|[io]if(?:name)?) \S+/g, "$1");
+  const list = ({ rules, nft }: Firewall) => [...listGuards(rules), ...listOtherGuards(rules, readNftablesRules(nft))];
+  const present = new Set(list(to).map(({ text }) => normalize(text)));
+  for (const { text } of list(from).filter((rule) => !present.has(normalize(rule.text))))
     findings.refuse(
-      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Create any missing chain with iptables -N, add the rule, and have both restored at each boot`,
+      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Add the rule and any missing chain, and have both restored at each boot. If the ports are restricted in another way, add --forget-data ${consent}`,
     );
 }
 
@@ -115,17 +120,18 @@ function checkCopiedRules(from: Firewall, to: Firewall, findings: Findings): voi
  * to a port that the cluster's proxy serves, but not to one that Docker publishes.
  */
 export async function checkReturningPorts(
-  site: Site,
+  parties: Parties,
   containers: readonly DockerContainer[],
   units: readonly { readonly name: string; readonly options: readonly UnitOption[] }[],
   findings: Findings,
 ): Promise<void> {
+  const { site } = parties;
   const exposed = containers.find(isPublic);
   if (exposed === undefined) return;
   const theirs = await readFirewall(site.docker);
   const ours = site.address === undefined ? theirs : await readFirewall(THIS_MACHINE);
   if (listGuards(ours.rules).length > 0) checkDockerChain(theirs, exposed, findings);
-  if (site.address !== undefined) checkCopiedRules(ours, theirs, findings);
+  if (site.address !== undefined) checkCopiedRules(parties, ours, theirs, findings);
   const attached = containers.flatMap(({ attachments }) => attachments);
   for (const { text } of listKeelsonOnly(theirs.rules, attached))
     findings.refuse(

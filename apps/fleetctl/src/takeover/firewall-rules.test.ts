@@ -5,6 +5,7 @@ import {
   listDockerOnly,
   listGuards,
   listKeelsonOnly,
+  listOtherGuards,
   readIptablesRules,
   readNftablesRules,
 } from "./firewall-rules.ts";
@@ -76,4 +77,25 @@ it.for<[string[], number]>([
 it("notices a Docker that does not manage iptables", () => {
   expect(hasDockerChain(save())).toBe(true);
   expect(hasDockerChain("*filter\n:FORWARD DROP [0:0]\n:DOCKER-USER - [0:0]\n")).toBe(false);
+});
+
+const RESTRICTION = "meta l4proto tcp ct original proto-dst 5432 ip saddr != 192.0.2.7 drop";
+const DENY = "type filter hook forward priority filter; policy drop;";
+
+it.for<[string[], string[]]>([
+  [[DENY, "ct state invalid drop", "ct status dnat accept"], []],
+  [[DENY, RESTRICTION, "ct status dnat accept"], [RESTRICTION]],
+  [[DENY, "ip saddr 192.0.2.7 ct status dnat accept"], [DENY]],
+  [[DENY, "jump banned", "ct status dnat accept"], ["ip saddr 192.0.2.9 reject"]],
+  [["type filter hook input priority filter; policy drop;", "tcp dport 5432 drop"], []],
+])("finds in the chain %j of nftables the guards %j", ([lines, expected]) => {
+  const text = `table inet own {\nchain main {\n${lines.join("\n")}\n}\nchain banned {\nip saddr 192.0.2.9 reject\n}\n}\n`;
+  expect(listOtherGuards([], readNftablesRules(text)).map((rule) => rule.text)).toEqual(expected);
+});
+
+it("counts a rule that drops packets before they are translated", () => {
+  const rule = "-A PREROUTING ! -s 192.0.2.7/32 -p tcp -m tcp --dport 5432 -j DROP";
+  expect(listOtherGuards(readIptablesRules(`${save()}*mangle\n${rule}\n`), [])).toEqual([
+    { chain: "PREROUTING", text: rule },
+  ]);
 });

@@ -138,6 +138,23 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
   return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
 }
 
+/** Returns the rules outside of DOCKER-USER that can keep clients from a published port. */
+export function listOtherGuards(iptables: readonly Rule[], nftables: readonly Rule[]): Rule[] {
+  const early = iptables.filter(({ text }) => /^-A (?:PREROUTING|FORWARD) .*-j (?:DROP|REJECT)/.test(text));
+  const hooks = nftables.filter(({ text }) => /^type .* hook (?:prerouting|forward) /.test(text));
+  const chains = new Set(hooks.map(({ chain }) => chain));
+  // The loop also visits the chains that it adds.
+  for (const name of chains)
+    for (const { text } of nftables.filter(({ chain }) => chain === name))
+      for (const [, target = ""] of text.matchAll(/\b(?:jump|goto) ([\w.-]+)/g))
+        chains.add(name.replace(/\S+$/, target));
+  const admitsPublished = ({ chain }: Rule) =>
+    nftables.some((rule) => rule.chain === chain && rule.text === "ct status dnat accept");
+  const dropping = nftables.filter(({ chain, text }) => chains.has(chain) && /\b(?:drop|reject)\b/.test(text));
+  const guards = dropping.filter((rule) => !(hooks.includes(rule) && admitsPublished(rule)));
+  return [...early, ...guards].filter(({ text }) => !/state invalid/i.test(text));
+}
+
 /** Reports whether the rules in DOCKER-USER certainly admit every client to a TCP port. */
 export function admitsEverybody(rules: readonly Rule[], port: number): boolean {
   const follow = (chain: string): "accept" | "return" | "restrict" => {

@@ -54,7 +54,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   // docker compose up does not start the containers of services that have left the file.
   const containers = docker.containers.filter(({ service }) => project.services.has(service));
   const comparison = { ...situation, docker: { ...docker, containers }, replicas };
-  await checkReturningPorts(site, docker.containers, units, findings);
+  await checkReturningPorts(situation, docker.containers, units, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
     if (site.address !== undefined && isOnlyRead(pair, docker.containers)) continue;
