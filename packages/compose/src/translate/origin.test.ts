@@ -41,6 +41,16 @@ it("treats a later mount by its place", () => {
   expect(translate("volumes: [.:/a]").errors.join()).toContain("its part ./uploads came from Docker");
 });
 
+it("gives a full path in the project the copy that a move between servers has made", () => {
+  const path = "/var/lib/rkt/projects/shop/uploads";
+  const { directory } = load(web(""));
+  const { unit } = translate(`volumes: ["${directory}/uploads:/a"]`, {
+    ...ORIGIN,
+    paths: [{ source: "./uploads", path }],
+  });
+  expect(unit).toContain(`Volume=${path}:/a:rw`);
+});
+
 it("refuses a mount that Docker lacks only during the takeover", () => {
   expect(translate("volumes: [./b.conf:/a:ro]", { ...ORIGIN, requires: "all" }).errors).toHaveLength(1);
   expect(translate("volumes: [./b.conf:/a:ro]", { ...ORIGIN, requires: "writable" }).errors).toEqual([]);

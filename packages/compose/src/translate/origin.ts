@@ -35,7 +35,7 @@ export const nameSource = (directory: string, path: string): string =>
 const isInProject = ({ source }: OriginPath): boolean => isWithin(source, ".");
 const isCopy = ({ path }: OriginPath): boolean => path.startsWith(`/var/lib/${PROJECTS}/`);
 
-function findPath({ out, source }: Mount, { paths }: Origin): OriginPath | undefined {
+function findPath({ out, source }: Mount, { paths, keepsPorts }: Origin): OriginPath | undefined {
   // Release 0.6.0 has copied single files under flat names.
   if (!isAbsolute(source))
     return (
@@ -44,7 +44,9 @@ function findPath({ out, source }: Mount, { paths }: Origin): OriginPath | undef
     );
   // `${PWD}/data` means another directory on each computer.
   const named = nameSource(out.project.directory, source);
-  return paths.find((one) => isInProject(one) && !isCopy(one) && (one.source === named || one.path === source));
+  // Release 0.6.0, whose takeovers lack `keepsPorts`, has left such a mount in place even beside a copy.
+  const candidates = paths.filter((one) => isInProject(one) && (keepsPorts || !isCopy(one)));
+  return candidates.find((one) => one.source === named || one.path === source);
 }
 
 /** Returns where the machine has a relative path, if that is a part of a directory from Docker. */
