@@ -14,6 +14,7 @@ import {
   listDockerOnly,
   listGuards,
   listKeelsonOnly,
+  listMissingGuards,
   listOtherGuards,
   readIptablesRules,
   readNftablesRules,
@@ -31,13 +32,13 @@ const INGRESS_PORTS = [80, 443];
 /** A computer without one of these programs has no rules of that kind. */
 const PRINT = `print() { if command -v "$1" >/dev/null; then "$@"; fi; printf '\\0'; }
 print iptables-save; print ip6tables-save; print nft --stateless list ruleset; print nft --json list ruleset
-cat /proc/net/if_inet6 2>/dev/null || :`;
+print ls /sys/class/net; cat /proc/net/if_inet6 2>/dev/null || :`;
 
 async function readFirewall(computer: Computer) {
-  const [ip = "", ip6 = "", nft = "", json = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
+  const [ip = "", ip6 = "", nft = "", json = "", names = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
   // The fourth field is the scope, which is 00 for an address that other hosts can reach.
   const hasIpv6 = /^\S+ \S+ \S+ 00 \S+ +(?!docker|br-|\s)/m.test(addresses);
-  return { computer, ip, ip6, nft, json, hasIpv6, rules: readIptablesRules(ip) };
+  return { computer, ip, ip6, nft, json, hasIpv6, interfaces: names.split("\n"), rules: readIptablesRules(ip) };
 }
 type Firewall = Awaited<ReturnType<typeof readFirewall>>;
 
@@ -106,12 +107,10 @@ function checkDockerChain({ computer, ip, nft }: Firewall, exposed: DockerContai
 function checkCopiedRules({ site, forgetData }: Parties, from: Firewall, to: Firewall, findings: Findings): void {
   const consent = `${site.project}:firewall`;
   if (forgetData.includes(consent)) return;
-  const normalize = (text: string) => text.replaceAll(/(?<=^| )(-[io]|[io]if(?:name)?) \S+/g, "$1");
   const list = ({ rules, nft }: Firewall) => [...listGuards(rules), ...listOtherGuards(rules, readNftablesRules(nft))];
-  const present = new Set(list(to).map(({ text }) => normalize(text)));
-  for (const { text } of list(from).filter((rule) => !present.has(normalize(rule.text))))
+  for (const { text } of listMissingGuards(list(from), list(to), to.interfaces))
     findings.refuse(
-      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Add the rule and any missing chain, and have both restored at each boot. If the ports are restricted in another way, add --forget-data ${consent}`,
+      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Add these rules in the same order, in front of any -j RETURN, and with the names of that server's interfaces. Have them restored at each boot. If the ports are restricted in another way, add --forget-data ${consent}`,
     );
 }
 

@@ -5,6 +5,7 @@ import {
   listDockerOnly,
   listGuards,
   listKeelsonOnly,
+  listMissingGuards,
   listOtherGuards,
   readIptablesRules,
   readNftablesRules,
@@ -85,6 +86,7 @@ const DENY = "type filter hook forward priority filter; policy drop;";
 it.for<[string[], string[]]>([
   [[DENY, "ct state invalid drop", "ct status dnat accept"], []],
   [[DENY, RESTRICTION, "ct status dnat accept"], [RESTRICTION]],
+  [[DENY, "ct status dnat accept", RESTRICTION], []],
   [[DENY, "ip saddr 192.0.2.7 ct status dnat accept"], [DENY]],
   [[DENY, "jump banned", "ct status dnat accept"], ["ip saddr 192.0.2.9 reject"]],
   [["type filter hook input priority filter; policy drop;", "tcp dport 5432 drop"], []],
@@ -98,4 +100,18 @@ it("counts a rule that drops packets before they are translated", () => {
   expect(listOtherGuards(readIptablesRules(`${save()}*mangle\n${rule}\n`), [])).toEqual([
     { chain: "PREROUTING", text: rule },
   ]);
+});
+
+const OFFICE = "DOCKER-USER -s 192.0.2.7/32 -j RETURN";
+const dropOn = (name: string) => `DOCKER-USER -i ${name} -j DROP`;
+
+it.for<[string[], number]>([
+  [[OFFICE, dropOn("eth0"), "DOCKER-USER -j RETURN"], 0],
+  [[OFFICE, dropOn("eth+")], 0],
+  [[OFFICE, dropOn("ens3")], 1],
+  [[dropOn("eth0"), OFFICE], 1],
+  [["DOCKER-USER -j RETURN", OFFICE, dropOn("eth0")], 2],
+])("finds that another server with %j lacks %i guards", ([rules, count]) => {
+  const read = (lines: string[]) => listGuards(readIptablesRules(save(...lines)));
+  expect(listMissingGuards(read([OFFICE, dropOn("ens3")]), read(rules), ["lo", "eth0"])).toHaveLength(count);
 });

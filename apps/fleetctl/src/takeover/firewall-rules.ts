@@ -135,7 +135,39 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
       const target = / -[jg] (\S+)/.exec(text)?.[1];
       if (target !== undefined) chains.add(target);
     }
-  return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
+  const guards = rules.filter(({ chain }) => chains.has(chain));
+  return keepReachable(guards, ({ chain, text }) => text === `-A ${chain} -j RETURN`);
+}
+
+/** Leaves out each rule that ends its chain for all packets, and the rules behind it. */
+function keepReachable(rules: readonly Rule[], isEnd: (rule: Rule) => boolean): Rule[] {
+  const ended = new Set<string>();
+  return rules.filter((rule) => {
+    if (isEnd(rule)) ended.add(rule.chain);
+    return !ended.has(rule.chain);
+  });
+}
+
+const INTERFACE = /(?<=^| )(-[io]|[io]if(?:name)?(?: !=)?) "?([^\s"{]+)"?/g;
+
+/**
+ * Returns the guards that another computer lacks, or has in another order. Its interfaces may have other names, but a
+ * rule that names none of them has no effect.
+ */
+export function listMissingGuards(
+  wanted: readonly Rule[],
+  present: readonly Rule[],
+  interfaces: readonly string[],
+): Rule[] {
+  const exists = (word: string) => /^(?:rkt|br-)[+*]$/.test(word) || interfaces.some((name) => isInterface(word, name));
+  const effective = present.filter(({ text }) => text.matchAll(INTERFACE).every(([, , word = ""]) => exists(word)));
+  const texts = effective.map(({ text }) => text.replaceAll(INTERFACE, "$1"));
+  const positions = new Map<string, number>();
+  return wanted.filter(({ chain, text }) => {
+    const found = texts.indexOf(text.replaceAll(INTERFACE, "$1"), positions.get(chain));
+    if (found >= 0) positions.set(chain, found + 1);
+    return found < 0;
+  });
 }
 
 /** Returns the rules outside of DOCKER-USER that can keep clients from a published port. */
@@ -148,9 +180,11 @@ export function listOtherGuards(iptables: readonly Rule[], nftables: readonly Ru
     for (const { text } of nftables.filter(({ chain }) => chain === name))
       for (const [, target = ""] of text.matchAll(/\b(?:jump|goto) ([\w.-]+)/g))
         chains.add(name.replace(/\S+$/, target));
-  const admitsPublished = ({ chain }: Rule) =>
-    nftables.some((rule) => rule.chain === chain && rule.text === "ct status dnat accept");
-  const dropping = nftables.filter(({ chain, text }) => chains.has(chain) && /\b(?:drop|reject)\b/.test(text));
+  const isOpening = ({ text }: Rule) => text === "ct status dnat accept";
+  const admitsPublished = ({ chain }: Rule) => nftables.some((rule) => rule.chain === chain && isOpening(rule));
+  const dropping = keepReachable(nftables, isOpening).filter(
+    ({ chain, text }) => chains.has(chain) && /\b(?:drop|reject)\b/.test(text),
+  );
   const guards = dropping.filter((rule) => !(hooks.includes(rule) && admitsPublished(rule)));
   return [...early, ...guards].filter(({ text }) => !/state invalid/i.test(text));
 }
