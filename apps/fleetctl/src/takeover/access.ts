@@ -5,6 +5,7 @@ import { judgeAdmission } from "@keelson/machine-guard/core";
 import { serviceName } from "@keelson/services/definition";
 import { parseJsonObject } from "@keelson/types";
 import { publishedPorts, type UnitOption } from "@keelson/unit";
+import { checkAddresses } from "./addresses.ts";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import {
@@ -61,6 +62,8 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const ours = isElsewhere ? await readFirewall(THIS_MACHINE) : theirs;
   const networks = [...docker.containers, ...docker.others].flatMap(({ attachments }) => attachments);
   for (const one of successions) comparePorts(one, { hasIpv6: theirs.hasIpv6, isElsewhere, networks }, findings);
+  const addresses = replicas.flatMap(({ ports }) => ports).flatMap((port) => /^[\d.]+(?=:)/.exec(port)?.[0] ?? []);
+  await checkAddresses(situation, THIS_MACHINE, addresses, findings);
   for (const container of leftOut) checkIngress(container, theirs, ours, findings);
 
   const exposed = [...moving, ...leftOut].find(isPublic);
@@ -127,6 +130,8 @@ export async function checkReturningPorts(
   const { site } = parties;
   const exposed = containers.find(isPublic);
   if (exposed === undefined) return;
+  const addresses = containers.flatMap(({ ports }) => ports).map(({ address }) => address);
+  await checkAddresses(parties, site.docker, addresses, findings);
   const theirs = await readFirewall(site.docker);
   const ours = site.address === undefined ? theirs : await readFirewall(THIS_MACHINE);
   if (listGuards(ours.rules).length > 0) checkDockerChain(theirs, exposed, findings);
