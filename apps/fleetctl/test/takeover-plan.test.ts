@@ -576,6 +576,12 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, ours, { docker })).rejects.toThrow("Mount the volume by its name");
   });
 
+  it("refuses to use a directory in place that is deleted with Docker", async () => {
+    const containers = [containerOf("web", { mounts: [mountOf(`${root}/docker/db`, "/db")] })];
+    const docker = { containers, others: [], volumes: new Map(), dataRoot: `${root}/docker` };
+    await expect(plan({}, [dataAt("/db", "docker/db")], { docker })).rejects.toThrow("which disappears with Docker");
+  });
+
   it("refuses a link into one of Docker's volumes", async () => {
     await write("docker/volumes/db/_data/rows", "data");
     await symlink(`${root}/docker/volumes/db/_data`, `${root}/link`);

@@ -107,14 +107,19 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
   return { copies, inPlace };
 }
 
-/** Refuses to use a directory in place if it has files of Docker's volumes. */
+/** Refuses to use a directory in place if it has files that disappear with Docker. */
 async function checkVolumesByPath({ site, docker }: Situation, inPlace: readonly Pair[], findings: Findings) {
+  const { dataRoot } = docker;
   const ofVolumes = [...docker.volumes.values()].filter((path) => path !== undefined).filter(isInDataRoot);
   for (const { name, ofDocker } of inPlace) {
     const real = (await probe(site.docker, ofDocker)).path;
     if (ofVolumes.some((path) => overlap(path, ofDocker) || overlap(path, real)))
       findings.refuse(
         `${name} is mounted by its path, but has files of Docker's volumes, which disappear with Docker. Mount the volume by its name, and run docker compose up -d`,
+      );
+    else if (dataRoot !== undefined && (isWithin(ofDocker, dataRoot) || isWithin(real, dataRoot)))
+      findings.refuse(
+        `${name} is inside ${dataRoot}, which disappears with Docker. Stop the project, move that data to a place such as /srv, write the new path in the file, and run docker compose up -d`,
       );
   }
 }

@@ -80,6 +80,8 @@ export interface Inventory {
   readonly containers: readonly DockerContainer[];
   /** The directories of the volumes, by name. See `DockerMount.source`. */
   readonly volumes: ReadonlyMap<string, string | undefined>;
+  /** Docker's own directory, which is deleted with it. */
+  readonly dataRoot?: string;
 }
 
 const ATTEMPTS = 5;
@@ -110,7 +112,12 @@ export async function readInventory(docker: Computer, program = DOCKER): Promise
   const volumes = await inspect<InspectedVolume>("volume", "volume ls");
   const networks = (await inspect<InspectedNetwork>("network", "network ls")).map(describeNetwork);
   const paths = new Map(volumes.map((volume) => [volume.Name, locateVolume(volume)]));
-  return { containers: containers.map((container) => describeContainer(container, volumes, networks)), volumes: paths };
+  const dataRoot = (await docker.run(`${program} info --format '{{.DockerRootDir}}'`)).trim();
+  return {
+    containers: containers.map((container) => describeContainer(container, volumes, networks)),
+    volumes: paths,
+    dataRoot: dataRoot.startsWith("/") ? dataRoot : undefined,
+  };
 }
 
 /** Docker mounts a volume with a device only while a container runs, so its own directory would be empty afterwards. */

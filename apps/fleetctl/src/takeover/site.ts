@@ -18,7 +18,7 @@ export interface Site {
 }
 
 /** What Docker has, divided into the project and the rest. */
-export interface DockerProject extends Pick<Inventory, "volumes"> {
+export interface DockerProject extends Pick<Inventory, "volumes" | "dataRoot"> {
   readonly containers: readonly DockerContainer[];
   readonly others: readonly DockerContainer[];
 }
@@ -57,7 +57,7 @@ export async function openSite(
 
 /** @throws CommandError */
 export async function readDockerProject({ docker, project }: Site): Promise<DockerProject> {
-  const { containers: all, volumes } = await readInventory(docker);
+  const { containers: all, volumes, dataRoot } = await readInventory(docker);
   const isOwn = (one: DockerContainer) => one.project !== undefined && shortenName(one.project) === project;
-  return { containers: all.filter(isOwn), others: all.filter((one) => !isOwn(one)), volumes };
+  return { containers: all.filter(isOwn), others: all.filter((one) => !isOwn(one)), volumes, dataRoot };
 }

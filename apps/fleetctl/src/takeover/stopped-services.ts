@@ -2,7 +2,6 @@
 import type { ServiceEntity } from "@keelson/services/client";
 import type { Definition } from "@keelson/services/definition";
 import { isPublic } from "./access.ts";
-import { type Computer, DOCKER } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import { type DockerContainer, hasStarted, restartsAlways } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
@@ -12,14 +11,13 @@ import type { Comparison, Service } from "./situation.ts";
 const STOPPED_CODES = [137, 143];
 
 /** Docker records whether a container was told to stop, but `docker inspect` leaves that out. */
-const PRINT_IF_TOLD = `root=$(${DOCKER} info --format '{{.DockerRootDir}}')
-grep -o '"HasBeenManuallyStopped":true' "$root/containers/$1/config.v2.json" || :`;
+const PRINT_IF_TOLD = `grep -o '"HasBeenManuallyStopped":true' "$2/containers/$1/config.v2.json" || :`;
 
 /** Reports whether a container that is not running is a task that has ended by itself. */
-async function hasFinished(docker: Computer, container: DockerContainer): Promise<boolean> {
+async function hasFinished({ site, docker }: Comparison, container: DockerContainer): Promise<boolean> {
   if (!hasStarted(container) || restartsAlways(container) || isPublic(container)) return false;
   if (STOPPED_CODES.includes(container.exitCode)) return false;
-  return (await docker.run(PRINT_IF_TOLD, [container.id])) === "";
+  return (await site.docker.run(PRINT_IF_TOLD, [container.id, docker.dataRoot ?? "/var/lib/docker"])) === "";
 }
 
 /** Reports whether the file asks for any container of a service. */
@@ -30,13 +28,13 @@ export function hasReplicas(service: Service | undefined): boolean {
 
 /** Refuses a takeover that would start a stopped container, unless the whole project is stopped. */
 export async function checkStoppedContainers(comparison: Comparison, findings: Findings): Promise<void> {
-  const { site, project, docker, replicas } = comparison;
+  const { project, docker, replicas } = comparison;
   const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
   const starting = successors.filter(({ service }) => hasReplicas(project.services.get(service)));
   const stopped = starting.filter(({ isRunning }) => !isRunning);
   if (stopped.length === starting.length) return;
   for (const container of stopped)
-    if (!(await hasFinished(site.docker, container)))
+    if (!(await hasFinished(comparison, container)))
       findings.refuse(
         `${container.name} is stopped, but its service would start. Start it, or give the service a profile`,
       );
