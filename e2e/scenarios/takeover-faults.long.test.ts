@@ -257,6 +257,17 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inNotes('fleetctl volume rm "$PWD"')).rejects.toThrow("is still mounted by process");
   });
 
+  it("makes the services wait at boot for what Docker has waited for", async () => {
+    const inNotes = (script: string) => servers.on("m1", `cd notes\n${script}`);
+    await inNotes(`cd /etc/systemd/system
+      printf '[Unit]\\nBefore=docker.service\\n[Service]\\nExecStart=true\\n[Install]\\nWantedBy=multi-user.target\\n' >pool.service
+      systemctl enable pool`);
+    await expect(inNotes(DRY_RUN)).rejects.toThrow("Docker waits for pool.service at boot");
+    await inNotes(`cd /etc/systemd/system; mkdir -p fleetd.service.d
+      printf '[Unit]\\nWants=pool.service\\nAfter=pool.service\\n' >fleetd.service.d/pool.conf; systemctl daemon-reload`);
+    expect(await inNotes(DRY_RUN)).toContain("nothing was changed");
+  });
+
   it("protects the files of a project that release 0.6.0 has taken over", async () => {
     const inAlbum = (script: string) => servers.on("m1", `mkdir -p album/uploads; cd album\n${script}`);
     // That release sent such a directory with each deploy, and recorded the takeover only on the machine.

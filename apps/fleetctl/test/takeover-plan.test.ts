@@ -67,6 +67,7 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const run = docker.run.bind(docker);
     vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) => {
       if (script.includes("HasBeenManuallyStopped")) return rest[0]?.[0] === "told-to-stop" ? "yes" : "";
+      if (script.includes("docker.service")) return "";
       if (script.includes("daemon.json")) return daemonJson;
       if (script.includes('$5 == "/"')) return rootMount;
       return / diff /.test(script) ? changes : await run(script, ...rest);

@@ -2,6 +2,7 @@
 import { nameOf, type Project } from "@keelson/compose";
 import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
+import { checkBootOrder } from "./boot-order.ts";
 import { checkDaemonSettings } from "./daemon-settings.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
@@ -29,6 +30,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkSettings(situation, findings);
   await checkInlineFiles(situation, findings);
   await checkDaemonSettings(situation, findings);
+  await checkBootOrder(situation, findings);
   const data = await planData(situation, findings);
   await checkHostPaths(situation, findings);
   await checkLooseFiles(situation, findings);
