@@ -28,7 +28,7 @@ import {
   checkInternalNetworks,
   checkVolumeNames,
 } from "./stale-containers.ts";
-import { checkStoppedServices } from "./stopped-services.ts";
+import { checkStoppedServices, checkUnknownServices } from "./stopped-services.ts";
 import type { Copy } from "./transfer.ts";
 
 /** @throws CommandError with all problems */
@@ -40,6 +40,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const units = await context.client.units();
   const definitions = await checkDeployed(situation, findings);
   checkStoppedServices(definitions, services, situation.forgetData, findings);
+  checkUnknownServices(situation, findings);
   const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);

@@ -1,11 +1,13 @@
-// Both directions start every service of the file. One that the user has stopped, such as an admin tool, must not return.
+// Both directions start exactly the services of the file. One that the user has stopped, such as an admin tool, must not
+// return, and one that runs must not disappear.
+import { nameOf } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
-import type { Definition } from "@keelson/services/definition";
+import { type Definition, serviceName } from "@keelson/services/definition";
 import { isPublic } from "./access.ts";
 import type { Findings } from "./findings.ts";
 import { type DockerContainer, hasStarted, restartsAlways } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
-import type { Comparison, Service } from "./situation.ts";
+import type { Comparison, Return, Service } from "./situation.ts";
 
 /** The exit codes after SIGKILL and SIGTERM. */
 const STOPPED_CODES = [137, 143];
@@ -56,5 +58,14 @@ export function checkStoppedServices(
   for (const { name } of stopped.filter((one) => !forgetData.includes(`${one.name}:stopped`)))
     findings.refuse(
       `${name} is not running, but docker compose up would start it. Give the service a profile in the file. To have it started, add --forget-data ${name}:stopped`,
+    );
+}
+
+/** Refuses a way back that would end a running service, because Docker does not have it. */
+export function checkUnknownServices({ project, services }: Return, findings: Findings): void {
+  const known = [...project.services.keys()].map((key) => serviceName(project.name, nameOf(key)));
+  for (const { name } of services.filter((one) => one.wanted > 0 && !known.includes(one.name)))
+    findings.refuse(
+      `${name} is running, but Docker would not start it. Add its file or its --profile here and to docker compose, or stop it with fleetctl stop`,
     );
 }
