@@ -33,7 +33,7 @@ const INGRESS_PORTS = [80, 443];
 /** A computer without one of these programs has no rules of that kind. */
 const PRINT = `print() { if command -v "$1" >/dev/null; then "$@"; fi; printf '\\0'; }
 print iptables-save; print ip6tables-save; print nft --stateless list ruleset; print nft --json list ruleset
-print ls /sys/class/net; cat /proc/net/if_inet6 2>/dev/null || :`;
+print sed -n 's/^ *//; s/:.*//p' /proc/net/dev; cat /proc/net/if_inet6 2>/dev/null || :`;
 
 async function readFirewall(computer: Computer) {
   const [ip = "", ip6 = "", nft = "", json = "", names = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
@@ -72,7 +72,7 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const attached = moving.flatMap(({ attachments }) => attachments);
   for (const { chain, text } of isElsewhere ? [] : listDockerOnly(rules, attached))
     findings.refuse(
-      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Add the same rule for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
+      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Insert the same rule next to it for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
     );
   if (isElsewhere && moving.some(isPublic)) checkCopiedRules(situation, theirs, ours, findings);
 }
@@ -139,7 +139,7 @@ export async function checkReturningPorts(
   const attached = containers.flatMap(({ attachments }) => attachments);
   for (const { text } of listKeelsonOnly(theirs.rules, attached))
     findings.refuse(
-      `a firewall rule on ${site.docker.name} names a bridge or an address of Keelson, and would not apply to Docker's containers: ${text}. Add the same rule for the interfaces br-+, or write it without them`,
+      `a firewall rule on ${site.docker.name} names a bridge or an address of Keelson, and would not apply to Docker's containers: ${text}. Insert the same rule next to it for the interfaces br-+, or write it without them`,
     );
   for (const { name, service, ports } of containers) {
     const unit = units.find((one) => one.name === `${serviceName(site.project, nameOf(service))}@1.service`);

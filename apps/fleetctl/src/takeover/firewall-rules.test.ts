@@ -34,6 +34,7 @@ it.for<[string[], number]>([
   [["DOCKER-USER -s 172.16.0.0/12 -j RETURN", "DOCKER-USER -d 172.18.0.2/32 -j DROP"], 1],
   [["DOCKER-USER -o br-+ -j DROP", "ufw-user-input -s 172.18.0.0/16 -j ACCEPT"], 2],
   [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -o rkt+ -j DROP"], 0],
+  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -j RETURN", "DOCKER-USER -o rkt+ -j DROP"], 1],
   [["INPUT -s 172.18.0.0/16 -j ACCEPT", "INPUT -s 172.16.0.0/16 -j ACCEPT"], 0],
 ])("finds among %j %i rules that apply only to Docker", ([rules, count]) => {
   expect(listDockerOnly(readIptablesRules(save(...rules)), [NETWORK])).toHaveLength(count);

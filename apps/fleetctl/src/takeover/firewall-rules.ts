@@ -10,6 +10,8 @@ export interface Rule {
 /** Stands for the bridges and the addresses of Keelson's containers. */
 const OURS = { bridge: "rkt-project", subnet: "172.16.0.0/16" };
 const JUMP = "-A FORWARD -j DOCKER-USER";
+/** A rule without conditions, behind which no other has an effect. */
+const LAST_RULE = /^-A \S+ -j (?:RETURN|ACCEPT|DROP|REJECT)(?: |$)/;
 /** Tables that iptables, Docker and Keelson write. */
 const FOREIGN_TABLE = /^(?:ip6? (?:filter|nat|raw|mangle|security|docker-bridges)|\w+ (?:fleet|keelson)\S*|ip6 .*)$/;
 
@@ -29,20 +31,19 @@ function isGenerated(table: string, chain: string, line: string): boolean {
   return table === "raw" && /^-A PREROUTING -d \S+ ! -i \S+ .*-j DROP$/.test(line);
 }
 
-/** Returns the administrator's rules in the output of iptables-save. */
+/** Returns the administrator's rules in the output of iptables-save, apart from those that no packet reaches. */
 export function readIptablesRules(text: string): Rule[] {
   const rules: Rule[] = [];
   let table = "";
-  const hasJump = hasDockerChain(text);
-  let isAfterJump = false;
+  // Neither Docker's packets nor ours reach the rules of FORWARD that come after the jump to DOCKER-USER.
+  const ended = new Set(hasDockerChain(text) ? [] : ["filter FORWARD"]);
   for (const line of text.split("\n")) {
     if (line.startsWith("*")) table = line.slice(1);
     const chain = /^-A (\S+)/.exec(line)?.[1];
-    if (chain === undefined) continue;
-    isAfterJump ||= line === JUMP;
-    // Neither Docker's packets nor ours reach the rules of FORWARD that come after the jump to DOCKER-USER.
-    const isUnreached = table === "filter" && chain === "FORWARD" && (isAfterJump || !hasJump);
-    if (!isUnreached && !isGenerated(table, chain, line)) rules.push({ chain, text: removeComment(line) });
+    if (chain === undefined || ended.has(`${table} ${chain}`)) continue;
+    const rule = { chain, text: removeComment(line) };
+    if (line !== JUMP && !isGenerated(table, chain, line)) rules.push(rule);
+    if (line === JUMP || LAST_RULE.test(rule.text)) ended.add(`${table} ${chain}`);
   }
   return rules;
 }
@@ -135,17 +136,7 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
       const target = / -[jg] (\S+)/.exec(text)?.[1];
       if (target !== undefined) chains.add(target);
     }
-  const guards = rules.filter(({ chain }) => chains.has(chain));
-  return keepReachable(guards, ({ chain, text }) => text === `-A ${chain} -j RETURN`);
-}
-
-/** Leaves out each rule that ends its chain for all packets, and the rules behind it. */
-function keepReachable(rules: readonly Rule[], isEnd: (rule: Rule) => boolean): Rule[] {
-  const ended = new Set<string>();
-  return rules.filter((rule) => {
-    if (isEnd(rule)) ended.add(rule.chain);
-    return !ended.has(rule.chain);
-  });
+  return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
 }
 
 const INTERFACE = /(?<=^| )(-[io]|[io]if(?:name)?(?: !=)?) "?([^\s"{]+)"?/g;
@@ -180,12 +171,14 @@ export function listOtherGuards(iptables: readonly Rule[], nftables: readonly Ru
     for (const { text } of nftables.filter(({ chain }) => chain === name))
       for (const [, target = ""] of text.matchAll(/\b(?:jump|goto) ([\w.-]+)/g))
         chains.add(name.replace(/\S+$/, target));
-  const isOpening = ({ text }: Rule) => text === "ct status dnat accept";
-  const admitsPublished = ({ chain }: Rule) => nftables.some((rule) => rule.chain === chain && isOpening(rule));
-  const dropping = keepReachable(nftables, isOpening).filter(
-    ({ chain, text }) => chains.has(chain) && /\b(?:drop|reject)\b/.test(text),
-  );
-  const guards = dropping.filter((rule) => !(hooks.includes(rule) && admitsPublished(rule)));
+  const dropping = nftables.filter(({ chain, text }) => chains.has(chain) && /\b(?:drop|reject)\b/.test(text));
+  // After this rule, neither the later ones nor the policy of the chain apply to a published port.
+  const findOpening = ({ chain }: Rule) =>
+    nftables.findIndex((rule) => rule.chain === chain && rule.text === "ct status dnat accept");
+  const guards = dropping.filter((rule) => {
+    const opening = findOpening(rule);
+    return opening < 0 || (!hooks.includes(rule) && nftables.indexOf(rule) < opening);
+  });
   return [...early, ...guards].filter(({ text }) => !/state invalid/i.test(text));
 }
 
