@@ -65,7 +65,9 @@ export function relocate(mount: Mount, origin: Origin | undefined): Mount {
   if (found !== undefined) return { ...mount, source: found.path, isFromDocker: true };
   if (!source.startsWith(".")) return mount;
   if (origin.requires === "all" || (origin.requires === "writable" && !isReadOnly))
-    node.refuse(`has ${source}, which Docker does not mount. Run docker compose up -d, so that its containers match`);
+    node.refuse(
+      `has ${source}, which Docker does not mount. Remove that mount until after the takeover, or save any files that the container has there and run docker compose up -d`,
+    );
   const path = locateInside(origin.paths, source);
   if (path !== undefined) return { ...mount, source: path, isFromDocker: true };
   const inner = origin.paths.find((one) => isWithin(one.source, source));
