@@ -44,6 +44,10 @@ const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pa
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
 const NOTES = "services: {web: {image: box, init: true, command: httpd -f, volumes: ['.:/app']}}";
+const LEDGER = `services:
+  web: {build: ., init: true, volumes: ["data:/data"]}
+  wiki: {image: box, init: true, command: httpd -f, profiles: [wiki]}
+volumes: {data: {}}`;
 const ALBUM_RECORD = {
   version: 1,
   phase: "done",
@@ -266,6 +270,19 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inNotes(`cd /etc/systemd/system; mkdir -p fleetd.service.d
       printf '[Unit]\\nWants=pool.service\\nAfter=pool.service\\n' >fleetd.service.d/pool.conf; systemctl daemon-reload`);
     expect(await inNotes(DRY_RUN)).toContain("nothing was changed");
+  });
+
+  it("does not give Docker's image the data that a new one may have migrated", async () => {
+    const inLedger = (script: string) => servers.on("m1", `mkdir -p ledger; cd ledger\n${script}`);
+    await inLedger(`echo '${LEDGER}' >compose.yaml; printf 'FROM box\\nCMD httpd -f' >Dockerfile
+      docker compose --profile wiki up -d; printf 'FROM box\\nCMD touch /data/migrated; false' >Dockerfile`);
+    await expect(inLedger("fleetctl deploy --from-docker --profile wiki --build .")).rejects.toThrow(
+      "Docker's containers stay stopped",
+    );
+    expect(await inLedger("docker compose ps --quiet")).toBe("");
+    await inLedger(
+      "printf 'FROM box\\nCMD httpd -f' >Dockerfile; fleetctl deploy --from-docker --profile wiki --build .",
+    );
   });
 
   it("protects the files of a project that release 0.6.0 has taken over", async () => {

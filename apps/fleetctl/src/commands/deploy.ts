@@ -101,9 +101,10 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   if (flags.isFromDocker && !(await client.features()).has("dockerOrigins"))
     throw new CommandError("--from-docker needs Keelson 0.7.0 on all machines: upgrade them");
   await using parts = new AsyncDisposableStack();
+  const hasNewImages = flags.isBuilding === true || image !== undefined;
   const takeover =
     project !== undefined && flags.isFromDocker
-      ? await Takeover.open(parts, context, project, { ...flags, address: flags.ssh })
+      ? await Takeover.open(parts, context, project, { ...flags, address: flags.ssh, hasNewImages })
       : undefined;
   const before = await services.services();
   const pusher = createPusher(context, isDryRun);

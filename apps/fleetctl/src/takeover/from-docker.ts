@@ -32,6 +32,8 @@ export interface TakeoverFlags {
   readonly isDryRun: boolean;
   readonly forgetData: readonly string[] | undefined;
   readonly skipsBackup: boolean;
+  /** Whether the services start on other images than Docker's, which may migrate the data. */
+  readonly hasNewImages: boolean;
 }
 
 /** The steps of an ordinary deploy, between which the takeover does its work. */
@@ -237,7 +239,7 @@ export class Takeover {
   }
 
   async #start(record: TakeoverRecord, services: Definition[], steps: DeploySteps): Promise<number> {
-    const { context, site, docker, switched } = this.#attempt;
+    const { context, site, docker, flags, switched } = this.#attempt;
     const { io } = context;
     const existing = record.containers.filter(({ id }) => docker.containers.some((one) => one.id === id));
     await site.guard.run(formatDisable(existing));
@@ -267,7 +269,8 @@ export class Takeover {
       io.out(await describeSuccess(site, services, record));
       return 0;
     }
-    if (switched !== undefined) {
+    if (flags.hasNewImages) io.err("The new images may have migrated the data, so Docker's may not be able to read it");
+    if (switched !== undefined || flags.hasNewImages) {
       io.err(UNDECIDED);
       return exitCode;
     }
