@@ -285,6 +285,17 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     );
   });
 
+  it("goes back only with the profiles of the running services", async () => {
+    const inLedger = (script: string) => servers.on("m1", `cd ledger\n${script}`);
+    await inLedger("docker compose --profile wiki create --force-recreate --build");
+    await expect(inLedger("fleetctl destroy --to-docker .")).rejects.toThrow(
+      "ledger-wiki is running, but Docker would not",
+    );
+    expect(await inLedger("fleetctl destroy --to-docker --profile wiki .")).toContain(
+      "docker compose --profile wiki up -d",
+    );
+  });
+
   it("protects the files of a project that release 0.6.0 has taken over", async () => {
     const inAlbum = (script: string) => servers.on("m1", `mkdir -p album/uploads; cd album\n${script}`);
     // That release sent such a directory with each deploy, and recorded the takeover only on the machine.

@@ -2,8 +2,9 @@
 // It changes no data, but creates a file for a moment to find out whether two servers share a directory.
 import { existsSync } from "node:fs";
 import { posix } from "node:path";
-import { nameVolume } from "@keelson/compose";
+import { nameOf, nameVolume } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
+import { serviceName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { isWithin, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { checkReturningGuards, checkReturningPorts } from "./access.ts";
@@ -28,7 +29,7 @@ import {
   checkInternalNetworks,
   checkVolumeNames,
 } from "./stale-containers.ts";
-import { checkStoppedServices, checkUnknownServices } from "./stopped-services.ts";
+import { checkRunningServices, checkStoppedServices } from "./stopped-services.ts";
 import type { Copy } from "./transfer.ts";
 
 /** @throws CommandError with all problems */
@@ -39,8 +40,10 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const stored = volumes.filter(({ state }) => state !== "removed");
   const units = await context.client.units();
   const definitions = await checkDeployed(situation, findings);
-  checkStoppedServices(definitions, services, situation.forgetData, findings);
-  checkUnknownServices(situation, findings);
+  const activeNames = situation.active.map((key) => serviceName(project.name, nameOf(key)));
+  const starting = definitions.filter(({ name }) => activeNames.includes(name));
+  checkStoppedServices(starting, services, situation.forgetData, findings);
+  checkRunningServices(situation, findings);
   const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);

@@ -30,6 +30,8 @@ export interface Return extends Omit<Comparison, "replicas"> {
   readonly context: Context;
   /** The options with which the project was read. */
   readonly options: ProjectOptions;
+  /** The keys of the services that `docker compose up` will start. `project` has those of all profiles. */
+  readonly active: readonly string[];
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];

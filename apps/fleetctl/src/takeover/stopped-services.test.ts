@@ -2,7 +2,8 @@ import type { Definition } from "@keelson/services/definition";
 import { expect, it } from "vitest";
 import { Findings } from "./findings.ts";
 import type { Return } from "./situation.ts";
-import { checkStoppedServices, checkUnknownServices } from "./stopped-services.ts";
+import { checkRunningServices, checkStoppedServices } from "./stopped-services.ts";
+import { containerOf } from "./testing.ts";
 
 const define = (name: string, isJob = false) => ({ name, settings: {}, runtime: { isJob } }) as Definition;
 const DEFINITIONS = [define("web"), define("admin"), define("migrate", true)];
@@ -20,13 +21,18 @@ it.for<[Record<string, number>, string[], number]>([
   expect(findings.problems).toHaveLength(count);
 });
 
-it("refuses to end a running service whose profile the command lacks", () => {
-  const project = { name: "shop", services: new Map([["web", {}]]) };
-  const services = Object.entries({ "shop-web": 1, "shop-wiki": 1, "shop-old": 0 }).map(([name, wanted]) => ({
-    name,
-    wanted,
-  }));
-  const findings = new Findings();
-  checkUnknownServices({ project, services } as unknown as Return, findings);
-  expect(findings.problems).toEqual([expect.stringContaining("shop-wiki is running")]);
-});
+it.for([
+  [["web", "wiki"], ["web", "wiki"], 0],
+  [["web"], ["web", "wiki"], 1],
+  [["web", "wiki"], ["web"], 1],
+] as const)(
+  "with the active services %j and the containers %j, misses %i running services",
+  ([active, keys, count]) => {
+    const replicas = { "shop-web": 1, "shop-wiki": 1, "shop-old": 0 };
+    const services = Object.entries(replicas).map(([name, wanted]) => ({ name, wanted }));
+    const docker = { containers: keys.map((key) => containerOf(key)) };
+    const findings = new Findings();
+    checkRunningServices({ project: { name: "shop" }, docker, services, active } as unknown as Return, findings);
+    expect(findings.problems).toHaveLength(count);
+  },
+);

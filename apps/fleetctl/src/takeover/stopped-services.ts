@@ -61,11 +61,12 @@ export function checkStoppedServices(
     );
 }
 
-/** Refuses a way back that would end a running service, because Docker does not have it. */
-export function checkUnknownServices({ project, services }: Return, findings: Findings): void {
-  const known = [...project.services.keys()].map((key) => serviceName(project.name, nameOf(key)));
+/** Refuses a way back that would end a running service. Without a container, its ports cannot be checked, either. */
+export function checkRunningServices({ project, docker, services, active }: Return, findings: Findings): void {
+  const created = active.filter((key) => docker.containers.some((one) => one.service === key && !one.isOneOff));
+  const known = created.map((key) => serviceName(project.name, nameOf(key)));
   for (const { name } of services.filter((one) => one.wanted > 0 && !known.includes(one.name)))
     findings.refuse(
-      `${name} is running, but Docker would not start it. Add its file or its --profile here and to docker compose, or stop it with fleetctl stop`,
+      `${name} is running, but Docker would not start it. Run docker compose create, and give both commands its file or its --profile. If you do not need it, run fleetctl stop ${name}`,
     );
 }

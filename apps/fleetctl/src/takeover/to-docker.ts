@@ -1,8 +1,10 @@
 // `fleetctl destroy --to-docker`, the way back. It makes a new plan on each attempt, and leaves alone what is used in
 // place.
 import { type Project, type ProjectOptions } from "@keelson/compose";
+import { readProject } from "@keelson/deploy";
 import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
+import { joinWords } from "./computer.ts";
 import { checkLayers } from "./deployed-layers.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
@@ -25,8 +27,9 @@ export async function returnToDocker(
   const isRepeated = before?.phase === "returning" || before?.phase === "returned";
   const site = await openSite(parts, local, isRepeated ? before.address : (address ?? before?.address));
   const services = (await context.services.services()).filter((one) => one.project === project.name);
-  // The container of a service that was removed or renamed since must not start at the next boot.
-  const current = before?.containers.filter(({ service }) => project.services.has(service)) ?? [];
+  const active = [...readProject({ ...context.io, warn: () => {} }, context.env, options).services.keys()];
+  // The container of a service that was removed, renamed or given a profile since must not start at the next boot.
+  const current = before?.containers.filter(({ service }) => active.includes(service)) ?? [];
   const containers = current.map((container) => ({ ...container, isRunning: false }));
   const docker = await readDockerProject(site);
   const isDeployed = services.length > 0;
@@ -41,7 +44,7 @@ export async function returnToDocker(
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
-    const situation = { context, options, site, project, docker, services, earlier, takenOver, forgetData };
+    const situation = { context, options, site, project, active, docker, services, earlier, takenOver, forgetData };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
@@ -55,8 +58,10 @@ export async function returnToDocker(
     const isUndo = before?.phase === "switched";
     await handBack(context, site, project, record, { isUndo, confirm: () => stopAndCheck(situation) });
   }
+  const profiles = (options.profiles ?? []).flatMap((name) => ["--profile", name]);
+  const command = joinWords(["docker", "compose", ...profiles, "up", "-d"]);
   context.io.out(
-    `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: docker compose up -d\n`,
+    `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: ${command}\n`,
   );
   return 0;
 }
