@@ -5,7 +5,7 @@ import { readProject } from "@keelson/deploy";
 import { tempDir } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { checkReturningGuards } from "../src/takeover/access.ts";
+import { checkHostNetwork, checkReturningGuards } from "../src/takeover/access.ts";
 import { Computer } from "../src/takeover/computer.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
 import { listClosedPorts, listRetargetedPorts } from "../src/takeover/file-ports.ts";
@@ -310,6 +310,21 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     checkOtherProjects(situation, [{ name: "/srv/media", ofDocker: "/srv/media", ofKeelson }], [record], findings);
     expect(findings.problems.join()).toMatch(problem);
   });
+
+  it.for([
+    [undefined, [], 0],
+    ["old", [], 1],
+    ["old", ["web:firewall"], 0],
+  ] as const)(
+    "for the host's network, the address %s and the consent %j, finds %i problems",
+    ([other, forgetData, count]) => {
+      address = other;
+      const situation = describeSituation({ usesHostNetwork: true }, [], { forgetData });
+      const findings = new Findings();
+      checkHostNetwork(situation, situation.docker.containers, findings);
+      expect(findings.problems).toHaveLength(count);
+    },
+  );
 
   it("refuses host-gateway if the project leaves its server", async () => {
     await write("compose.yaml", 'name: shop\nservices: {web: {image: web, extra_hosts: ["db:host-gateway"]}}');

@@ -3,7 +3,7 @@
 import { GUARD_KEYS, nameOf } from "@keelson/compose";
 import { judgeAdmission } from "@keelson/machine-guard/core";
 import { serviceName } from "@keelson/services/definition";
-import { parseJsonObject } from "@keelson/types";
+import { parseJsonObject, quoteShellWord } from "@keelson/types";
 import { publishedPorts, type UnitOption } from "@keelson/unit";
 import { checkAddresses } from "./addresses.ts";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
@@ -55,6 +55,7 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   const moving = successions.map(({ container }) => container);
   const leftOut = docker.containers.filter(({ service }) => project.leftOut.has(service));
   checkNetworks(situation, findings);
+  checkHostNetwork(situation, moving, findings);
   if (docker.containers.every(({ attachments, ports }) => attachments.length + ports.length === 0)) return;
 
   const isElsewhere = site.address !== undefined;
@@ -106,6 +107,22 @@ function checkDockerChain({ computer, ip, nft }: Firewall, exposed: DockerContai
     );
 }
 
+/** Nothing says which ports a container opens in the network of its server, so their rules cannot be compared. */
+export function checkHostNetwork(
+  { site, forgetData }: Parties,
+  containers: readonly DockerContainer[],
+  findings: Findings,
+) {
+  if (site.address === undefined) return;
+  for (const { name, service } of containers.filter(({ usesHostNetwork }) => usesHostNetwork)) {
+    const consent = quoteShellWord(`${service}:firewall`);
+    if (!forgetData.includes(`${service}:firewall`))
+      findings.refuse(
+        `${name} uses the network of its server, so its ports would meet another firewall. Restrict them there in the same way, and then add --forget-data ${consent}`,
+      );
+  }
+}
+
 /** A firewall does not move with the application. */
 function checkCopiedRules({ site, forgetData }: Parties, from: Firewall, to: Firewall, findings: Findings): void {
   const consent = `${site.project}:firewall`;
@@ -128,6 +145,7 @@ export async function checkReturningPorts(
   findings: Findings,
 ): Promise<void> {
   const { site } = parties;
+  checkHostNetwork(parties, containers, findings);
   const exposed = containers.find(isPublic);
   if (exposed === undefined) return;
   const addresses = containers.flatMap(({ ports }) => ports).map(({ address }) => address);
