@@ -132,7 +132,12 @@ function addLifecycle(add: Add): void {
       (f["toDocker"] ?? f["ssh"] ?? f["forgetData"]) !== undefined || (a.length > 0 && a.every(namesProject))
         ? await (await import("./commands/deploy.ts")).destroyProject(
             c,
-            { paths: a, name: text(f["projectName"]), envFiles: text(f["envFile"])?.split(",") },
+            {
+              paths: a,
+              name: text(f["projectName"]),
+              envFiles: text(f["envFile"])?.split(","),
+              profiles: text(f["profile"])?.split(","),
+            },
             {
               ...blocking(f),
               isToDocker: f["toDocker"] === true,
@@ -144,7 +149,11 @@ function addLifecycle(add: Add): void {
     )
       .option("-p, --project-name <name>", "name of the Compose project, if you deployed it with -p")
       .option("--env-file <path>", "read the Compose file's variables from this file (repeatable)", repeated)
-      .option("--profile <name>", "has no effect, because the services of all profiles are destroyed", repeated)
+      .option(
+        "--profile <name>",
+        "with --to-docker: a profile for Docker to start (repeatable); the services of all profiles are destroyed",
+        repeated,
+      )
       .option("--to-docker", "give the project's current data back to Docker Compose; needs root")
       .option("--forget-data <name>", "with --to-docker: give up what a refusal has named (repeatable)", repeated)
       .option(
