@@ -39,7 +39,7 @@ const SITE = `services:
     restart: unless-stopped
     command: sh -c 'test $$(hostname) != site-web-1 -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     ports: ["8080:80"]
-    volumes: [/www/anonymous, "./my files:/www/files", /srv/site:/www/absolute]`;
+    volumes: [/www/anonymous, "./my files:/www/files", /srv/private/site:/www/absolute]`;
 const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pages]}}\nvolumes: {pages: {}}";
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
@@ -163,6 +163,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await servers.on("m1", "echo 10.0.0.2 old.example.com >>/etc/hosts; ssh-keyscan old.example.com >.ssh/known_hosts");
     for (const server of ["m1", "m2"])
       await servers.on(server, `mkdir site; cat >site/compose.yaml <<'EOF'\n${SITE}\nEOF`);
+    await inSite("install -d -m 750 -o 1500 /srv/private", "m2");
     await inSite(
       "docker compose up -d; docker compose exec -T web sh -c 'for d in /www/*/; do echo old >$d/page; done'",
       "m2",
@@ -180,6 +181,12 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inSite(OVER_SSH);
     expect(await eventually(READ_SITE)).toBe("now\n".repeat(3));
     expect(await inSite("docker ps --quiet", "m2")).toBe("");
+  });
+
+  it("keeps the server's other accounts away from the copies", async () => {
+    const search = "setpriv --reuid 1234 --regid 1234 --clear-groups find /var/lib/rkt/{volumes,projects}/ -name page";
+    expect(await inSite(`${search} 2>/dev/null || :`)).toBe("");
+    expect(await inSite("stat -c '%a %u' /srv/private")).toBe("750 1500\n");
   });
 
   it("takes a project over only once, and starts no service without the data that it has left behind", async () => {

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import type { Mount } from "@keelson/host/proc";
 import { isScratchPath } from "@keelson/unit";
-import { isBelow, isWithin } from "@keelson/volumes/copy";
+import { isBelow, isWithin, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 
 /** At the top of such a disk. */
 const STORE = "keelson-volumes";
@@ -10,6 +10,13 @@ const STORE = "keelson-volumes";
 function findMount(mounts: readonly Mount[], path: string): Mount | undefined {
   const above = mounts.filter(({ mount }) => isWithin(path, mount));
   return above.toSorted((a, b) => a.mount.length - b.mount.length).at(-1);
+}
+
+/** Returns the directory of Keelson that holds a copy. Returns undefined for a place that the user has chosen. */
+export function findStore(path: string): string | undefined {
+  const parent = posix.dirname(path);
+  if (posix.basename(parent) === STORE) return parent;
+  return [VOLUME_DIRECTORY, PROJECT_DIRECTORY].find((store) => isBelow(path, store));
 }
 
 /** Reports whether a reboot deletes a directory that would count as a volume. A mount point itself stays. */

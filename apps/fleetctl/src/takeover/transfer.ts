@@ -16,6 +16,7 @@ import {
 } from "@keelson/volumes/copy";
 import { CommandError } from "../io.ts";
 import type { Computer } from "./computer.ts";
+import { findStore } from "./disks.ts";
 
 export interface Copy {
   /** What the user calls the data. */
@@ -47,6 +48,14 @@ if [ -e "$aside" ]; then echo "$aside"; fi`;
 const PRESENT = `[ -e "$2" ] || [ -h "$2" ] || { mkdir -p "\${2%/*}"; ln -sT "$1" "$2"; }
 case $2 in /var/lib/rkt/volumes/*) [ ! -d "$2" ] || RKT_IS_FILLED=1 /usr/lib/rkt/rt-create volume "$2" ;; esac
 sync --file-system "\${2%/*}/"`;
+
+/** Docker keeps other accounts away from its volumes, so their files often have no protection of their own. */
+const CLOSE = `mkdir -p -- "$1"; chmod go= -- "$1"`;
+
+/** Prints the mode, the owner and the path of each directory above $1, the innermost first. */
+const LIST_PARENTS = `path=\${1%/*}; while [ -n "$path" ]; do stat --printf '%a %u:%g %n\\0' -- "$path"; path=\${path%/*}; done`;
+
+const CREATE_PARENT = `[ -e "$3" ] || { mkdir -m "$1" -- "$3"; chown "$2" -- "$3"; }`;
 
 const formatNow = (): string => new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
 
@@ -91,6 +100,7 @@ export class Transfer {
   async begin(signal: AbortSignal, onBytes: (copy: Copy, doneBytes: number) => void): Promise<void> {
     // Nothing says whether a file of an earlier attempt is still current.
     await this.discard();
+    for (const copy of this.copies) await this.#protect(copy);
     await this.#target.run(
       'mkdir -p -- "$@" /',
       this.copies.map((copy) => posix.dirname(this.#incomingOf(copy))),
@@ -139,6 +149,16 @@ export class Transfer {
       'rm -rf --one-file-system -- "$@"',
       this.copies.map((copy) => this.#incomingOf(copy)),
     );
+  }
+
+  /** Makes the directories above a copy keep out the accounts that could not reach the original. */
+  async #protect({ from, to }: Copy): Promise<void> {
+    const store = findStore(to);
+    if (store !== undefined) await this.#target.run(CLOSE, [store]);
+    if (from !== to) return;
+    const output = await this.#source.run(LIST_PARENTS, [from]);
+    const parents = [...output.matchAll(/(\d+) (\S+) ([^\0]+)\0/g)];
+    for (const [, ...fields] of parents.toReversed()) await this.#target.run(CREATE_PARENT, fields);
   }
 
   async #forEach(
