@@ -19,6 +19,7 @@ import { checkOtherProjects } from "../src/takeover/other-projects.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import { checkOwnFiles, planCopy } from "../src/takeover/return-plan.ts";
+import { checkSentFiles } from "../src/takeover/sent-files.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
 import type { Situation } from "../src/takeover/situation.ts";
@@ -423,6 +424,25 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     const findings = new Findings();
     checkFileServers(describeSituation({ mounts: [mountOf("shop_db", "/db", { driverOptions })] }, []), findings);
     expect(findings.problems).toEqual(expected.map((text) => expect.stringContaining(text)));
+  });
+
+  it("refuses the way back if Docker's container could not read a file that deploys have sent", async () => {
+    const check = async (user: string) => {
+      const mounts = [mountOf(`${root}/uploads`, "/conf", { isWritable: false })];
+      const situation = describeSituation({ mounts, process: { User: user } }, [{ target: "/conf", kind: "sent" }]);
+      const findings = new Findings();
+      await checkSentFiles(situation, findings);
+      return findings.problems;
+    };
+    await chmod(`${root}/uploads`, 0o755);
+    await chmod(`${root}/uploads/photo`, 0o644);
+    await symlink("photo", `${root}/uploads/inner`);
+    expect(await check("54321")).toEqual([]);
+    await chmod(`${root}/uploads/photo`, 0o600);
+    expect(await check("root")).toEqual([]);
+    expect(await check("54321")).toEqual([expect.stringContaining(`may not be able to read ${root}/uploads/photo`)]);
+    await symlink("../site.conf", `${root}/uploads/outer`);
+    expect(await check("")).toEqual([expect.stringContaining("could not follow the link ./outer")]);
   });
 
   it("copies nothing back to a directory that both servers mount", async () => {

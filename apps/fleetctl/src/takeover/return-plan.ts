@@ -20,6 +20,7 @@ import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
+import { checkSentFiles } from "./sent-files.ts";
 import { checkSettings } from "./settings.ts";
 import type { Return } from "./situation.ts";
 import {
@@ -75,6 +76,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkSettings(comparison, findings);
   await checkInlineFiles(comparison, findings);
   await checkReadFiles(comparison, pairs, findings);
+  await checkSentFiles(comparison, findings);
   await checkProjectFiles(comparison, planned, findings);
   checkVolumeNames(comparison, findings);
   checkFileServers(comparison, findings);

@@ -1,0 +1,46 @@
+// A deploy gives a private file to the container's user, and sends the target of a link. Docker does neither.
+import { quoteShellWord } from "@keelson/types";
+import type { Findings } from "./findings.ts";
+import { listSuccessions } from "./matching.ts";
+import { isOfSystem } from "./same-files.ts";
+import type { Comparison } from "./situation.ts";
+
+/** Prints the links in the directory $1 that lead nowhere in a container, because they are absolute or leave it. */
+const LIST_LINKS = `[ -d "$1" ] && cd -P "$1" || exit 0
+find . -type l ! -xtype l -exec sh -c 'for link; do
+  case $(readlink "$link") in /*) echo "$link"; continue ;; esac
+  case $(realpath "$link")/ in "$PWD"/*) ;; *) echo "$link" ;; esac
+done' sh {} +`;
+
+/** Prints a file in $1 that the user $2 with the group $3 cannot read. */
+const FIND_PRIVATE = `[ ! -e "$1" ] || find -H "$1" ! -perm -o=r ! -uid "$2" ! '(' -gid "$3" -perm -g=r ')' -print -quit`;
+
+/** Owns no file. It stands for a user or a group whose number is known only inside the image. */
+const UNKNOWN_ID = "4294967294";
+
+/** Refuses the way back if Docker's container could not read a file that deploys have sent to its replica. */
+export async function checkSentFiles({ site, docker, replicas, forgetData }: Comparison, findings: Findings) {
+  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
+    const { name, process, mounts } = container;
+    const user = process.User || "root";
+    const [, uid = UNKNOWN_ID, gid = UNKNOWN_ID] = /^(\d+)(?::(\d+))?/.exec(user) ?? [];
+    const isRoot = /^(?:0|root)(?::|$)/.test(user);
+    for (const { source, target, isVolume } of mounts) {
+      const isSent = replica.mounts.some((one) => one.target === target && one.kind === "sent");
+      if (source === undefined || isVolume || !isSent || isOfSystem(source)) continue;
+      const consent = `${source}:readable`;
+      if (forgetData.includes(consent)) continue;
+      const flag = `--forget-data ${quoteShellWord(consent)}`;
+      const [link] = (await site.docker.run(LIST_LINKS, [source])).split("\n");
+      if (link)
+        findings.refuse(
+          `${name} could not follow the link ${link} in ${source}, which leads out of that mount. Replace it with a copy of its target. If the container does not need it, add ${flag}`,
+        );
+      const hidden = isRoot ? "" : (await site.docker.run(FIND_PRIVATE, [source, uid, gid])).trim();
+      if (hidden)
+        findings.refuse(
+          `${name} runs as ${user}, who may not be able to read ${hidden} on ${site.docker.name}. Give that file to this user with chown. If the user can already read it, add ${flag}`,
+        );
+    }
+  }
+}
