@@ -474,13 +474,16 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {
     await write(
       "compose.yaml",
-      "name: shop\nservices: {web: {image: web, x-fleet: {Host: a.example, AllowIP: 192.0.2.0/24}}}",
+      "name: shop\nservices: {web: {image: web, x-fleet: {Host: a.example, AllowIP: 192.0.2.0/24}}, dump: {image: web, x-fleet: {Schedule: daily}}}",
     );
     const findings = new Findings();
     checkReturningGuards(describeSituation({}, [], { forgetData: ["shop:access"] }), findings);
     expect(findings.problems).toEqual([]);
     checkReturningGuards(describeSituation({}, []), findings);
-    expect(findings.problems).toEqual([expect.stringContaining("Host and AllowIP would no longer apply to web")]);
+    expect(findings.problems).toEqual([
+      expect.stringContaining("Host and AllowIP would no longer apply to web"),
+      expect.stringContaining("Schedule would no longer apply to dump"),
+    ]);
   });
 
   it("finds the ports that the file leads to another target, or has closed", async () => {

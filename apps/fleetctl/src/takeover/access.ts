@@ -175,15 +175,17 @@ export async function checkReturningPorts(
   }
 }
 
-/** Refuses the way back if only the cluster's proxy lets visitors in, or keeps them out. Docker ignores `x-fleet`. */
+/** Refuses the way back if only the cluster lets visitors in, keeps them out, or runs a job. Docker ignores `x-fleet`. */
 export function checkReturningGuards({ project, forgetData }: Comparison, findings: Findings): void {
   const consent = `${project.name}:access`;
   if (forgetData.includes(consent)) return;
   for (const [name, service] of project.services) {
-    const keys = ["Host", "Listen", ...GUARD_KEYS].filter((key) => service.peek("x-fleet")?.peek(key) !== undefined);
+    const keys = ["Host", "Listen", "Schedule", ...GUARD_KEYS].filter(
+      (key) => service.peek("x-fleet")?.peek(key) !== undefined,
+    );
     if (keys.length > 0)
       findings.refuse(
-        `Docker ignores x-fleet, so ${keys.join(" and ")} would no longer apply to ${name}. Set up the same in the proxy that you use with Docker, and then add --forget-data ${consent}`,
+        `Docker ignores x-fleet, so ${keys.join(" and ")} would no longer apply to ${name}. Set up the same for Docker, for example with a proxy or a cron job, and then add --forget-data ${consent}`,
       );
   }
 }
