@@ -4,7 +4,7 @@ import { type Project, type ProjectOptions } from "@keelson/compose";
 import { readProject } from "@keelson/deploy";
 import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
-import { joinWords } from "./computer.ts";
+import { formatComposeUp } from "./compose-command.ts";
 import { checkLayers } from "./deployed-layers.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
@@ -58,8 +58,7 @@ export async function returnToDocker(
     const isUndo = before?.phase === "switched";
     await handBack(context, site, project, record, { isUndo, confirm: () => stopAndCheck(situation) });
   }
-  const profiles = (options.profiles ?? []).flatMap((name) => ["--profile", name]);
-  const command = joinWords(["docker", "compose", ...profiles, "up", "-d"]);
+  const command = formatComposeUp(project, options);
   context.io.out(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: ${command}\n`,
   );
