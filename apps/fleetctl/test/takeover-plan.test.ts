@@ -563,6 +563,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");
   });
 
+  it("refuses a read-only mount that Docker lacks, or for which it has another file", async () => {
+    await write("compose.yaml", "name: shop\nservices: {web: {image: web, volumes: [./open.conf:/site.conf:ro]}}\n");
+    await write("open.conf", "no password");
+    const ours = [{ target: "/site.conf", kind: "sent" } as const];
+    await expect(plan({}, ours)).rejects.toThrow("open.conf at /site.conf, but shop-web-1 does not");
+    const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false })];
+    await expect(plan({ mounts }, ours)).rejects.toThrow(`differs from ${root}/open.conf here`);
+  });
+
   it("refuses a file that differs from the containers", async () => {
     await expect(plan({ usesHostNetwork: true }, [])).rejects.toThrow("in its network mode");
     await expect(plan({}, [dataAt("/db", "keelson/db")])).rejects.toThrow("but shop-web-1 does not");

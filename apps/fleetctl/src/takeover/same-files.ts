@@ -8,6 +8,7 @@ import type { Findings } from "./findings.ts";
 import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import { isOnlyRead, listSuccessions, type Pair } from "./matching.ts";
 import { hasSameFiles, type Likeness, probe } from "./paths.ts";
+import { listReadFiles } from "./read-files.ts";
 import type { Comparison } from "./situation.ts";
 
 /** Further paths that describe each server, and so differ between two of them. */
@@ -49,7 +50,13 @@ export async function checkSame(
 export async function checkReadFiles(comparison: Comparison, pairs: readonly Pair[], findings: Findings) {
   const { project, docker, replicas } = comparison;
   const carried = pairs.filter((pair) => !isOnlyRead(pair, docker.containers));
-  for (const { container, replica } of listSuccessions(replicas, docker.containers))
+  for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
+    const named = listReadFiles(project, container.service);
+    for (const [target, path] of named)
+      if (!container.mounts.some((mount) => mount.target === target))
+        findings.refuse(
+          `the files here mount ${path} at ${target}, but ${container.name} does not. Give Docker the same files and choices, such as -f, and recreate the container with docker compose`,
+        );
     for (const { source, target, isVolume, isWritable } of container.mounts) {
       if (source === undefined || isInDataRoot(source)) continue;
       if (isOfSystem(source)) continue;
@@ -61,8 +68,10 @@ export async function checkReadFiles(comparison: Comparison, pairs: readonly Pai
       const isData = isWritable || carried.some(({ ofDocker }) => isWithin(source, ofDocker));
       if (isData && kind !== "sent") continue;
       const likeness = { isMounted: kind !== "sent", isBulk: kind === "machine" };
-      await checkSame(comparison, source, path ?? locateHere(project, container, source), findings, likeness);
+      const ours = path ?? named.get(target) ?? locateHere(project, container, source);
+      await checkSame(comparison, source, ours, findings, likeness);
     }
+  }
 }
 
 /** A copy of a directory contains only the links in it, and so lacks the data of an inner mount that is a link. */

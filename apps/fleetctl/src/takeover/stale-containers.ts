@@ -8,26 +8,20 @@ import { listClosedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
 import { hasStarted } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
+import { listSecretsAndConfigs } from "./read-files.ts";
 import type { Comparison } from "./situation.ts";
-
-const DIRECTORIES = { secrets: "/run/secrets", configs: "/" };
 
 /** Prints a file of a container, which need not be running. Prints nothing if there is no such file. */
 const PRINT_FILE = `${DOCKER} cp -L "$1:$2" - 2>/dev/null | tar -xOf - 2>/dev/null || :`;
 
 /** Returns the secrets and configs of a service that come from a variable or from the Compose file, by their paths. */
-function listInlineFiles({ root, services, lookup }: Project, service: string): Map<string, string> {
+function listInlineFiles(project: Project, service: string): Map<string, string> {
   const files = new Map<string, string>();
-  for (const [kind, directory] of Object.entries(DIRECTORIES))
-    for (const use of services.get(service)?.peek(kind)?.items ?? []) {
-      const source = use.peek("source")?.text;
-      if (source === undefined) continue;
-      const definition = root.peek(kind)?.peek(source);
-      const variable = definition?.peek("environment")?.text;
-      const text = variable === undefined ? definition?.peek("content")?.text : lookup(variable);
-      const target = use.peek("target")?.text ?? source;
-      if (text !== undefined) files.set(posix.resolve(directory, target), text);
-    }
+  for (const { target, definition } of listSecretsAndConfigs(project, service)) {
+    const variable = definition?.peek("environment")?.text;
+    const text = variable === undefined ? definition?.peek("content")?.text : project.lookup(variable);
+    if (text !== undefined) files.set(target, text);
+  }
   return files;
 }
 
