@@ -273,10 +273,8 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inNotes(`cd /etc/systemd/system
       printf '[Unit]\\nBefore=docker.service\\n[Service]\\nExecStart=true\\n[Install]\\nWantedBy=multi-user.target\\n' >pool.service
       systemctl enable pool`);
-    await expect(inNotes(DRY_RUN)).rejects.toThrow("Docker waits for pool.service at boot");
-    await inNotes(`cd /etc/systemd/system; mkdir -p fleetd.service.d
-      printf '[Unit]\\nWants=pool.service\\nAfter=pool.service\\n' >fleetd.service.d/pool.conf; systemctl daemon-reload`);
-    expect(await inNotes(DRY_RUN)).toContain("nothing was changed");
+    expect(await inNotes(TAKE_OVER)).toContain("make fleetd wait for pool.service at boot");
+    expect(await inNotes("systemctl show --property=After fleetd")).toContain("pool.service");
   });
 
   it("does not give Docker's image the data that a new one may have migrated", async () => {

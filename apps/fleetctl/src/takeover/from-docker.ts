@@ -10,6 +10,7 @@ import { requireRoom } from "@keelson/volumes/copy";
 import { describeCopies } from "../deploy/origin.ts";
 import { CommandError, type Context } from "../io.ts";
 import { adoptData } from "./adoption.ts";
+import { keepBootOrder } from "./boot-order.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
 import { Findings } from "./findings.ts";
@@ -191,6 +192,7 @@ export class Takeover {
       const replicas = services.flatMap((definition) => listReplicas(project, definition));
       const origin = await storeOrigin(project, this.origin, replicas, docker.containers);
       await makeDirectories(posix.dirname(locateBackups(site.project)), 0o700);
+      await keepBootOrder(plan.awaited);
       await copyWhileInUse(context, transfer, backup);
       const { containers } = await readDockerProject(site);
       if (listIds(containers) !== listIds(docker.containers))

@@ -2,7 +2,7 @@
 import { nameOf, type Project } from "@keelson/compose";
 import { CommandError } from "../io.ts";
 import { checkAccess } from "./access.ts";
-import { checkBootOrder } from "./boot-order.ts";
+import { type Awaited, planBootOrder } from "./boot-order.ts";
 import { checkDaemonSettings } from "./daemon-settings.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
@@ -18,6 +18,7 @@ import { checkFileServers, checkInlineFiles, checkInternalNetworks } from "./sta
 import { checkStoppedContainers, hasReplicas } from "./stopped-services.ts";
 
 export interface Plan extends DataPlan {
+  readonly awaited: readonly Awaited[];
   /** What happens to everything that is not copied, in words. */
   readonly steps: readonly string[];
 }
@@ -30,7 +31,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkSettings(situation, findings);
   await checkInlineFiles(situation, findings);
   await checkDaemonSettings(situation, findings);
-  await checkBootOrder(situation, findings);
+  const awaited = await planBootOrder(situation, findings);
   const data = await planData(situation, findings);
   await checkHostPaths(situation, findings);
   await checkLooseFiles(situation, findings);
@@ -40,7 +41,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   checkFileServers(situation, findings);
   await checkAccess(situation, findings);
   findings.check();
-  return { ...data, steps: findings.steps };
+  return { ...data, awaited, steps: findings.steps };
 }
 
 /** Only containers say where the data is and who reaches it. @throws CommandError */
