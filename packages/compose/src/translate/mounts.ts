@@ -1,7 +1,8 @@
 import { extname, isAbsolute } from "node:path";
 import type { Project } from "../read/project.ts";
 import { colocate, isWithin } from "./colocate.ts";
-import { locateCopy } from "./copies.ts";
+import { flatten, locateCopy } from "./copies.ts";
+import { checkExposure } from "./exposure.ts";
 import { addMount, type Mount, OF_MACHINE, quoteSource, readMount, statSource } from "./mount.ts";
 import { mountFromDocker, relocate } from "./origin.ts";
 import { literal, type Output } from "./output.ts";
@@ -40,7 +41,8 @@ export function translateMounts(
     (out.service.get("volumes")?.items ?? []).flatMap((node) => readMount(out, node) ?? []),
   );
   const { borrowed, pairs } = borrowVolumes(outputs, own);
-  const all = [...own, ...borrowed].map((mount) => relocate(mount, deployed.origin));
+  const given = [...own, ...borrowed];
+  const all = given.map((mount) => relocate(mount, deployed.origin));
   const directories = all.filter((mount) => isRelative(mount) && isDirectory(mount));
   const written = directories.filter(({ isReadOnly }) => !isReadOnly);
   const copied = directories.filter(
@@ -59,6 +61,17 @@ export function translateMounts(
     pinning,
     deployed,
   );
+  const locate = (mount: Mount) => {
+    if (copied.includes(mount)) return locateCopy(project.name, mount.source);
+    if (files.kept.includes(mount)) return locateCopy(project.name, `./${flatten(mount.source)}`);
+    return mount.isFromDocker && isWithin(mount.source, locateCopy(project.name, ".")) ? mount.source : undefined;
+  };
+  const placements = all.flatMap((mount, i) => {
+    const path = locate(mount);
+    const original = given[i];
+    return path === undefined || original === undefined || !isRelative(original) ? [] : { ...original, path };
+  });
+  checkExposure(placements, deployed.volumes);
   for (const mount of all.filter((one) => !files.mounted.includes(one))) {
     if (isRelative(mount) && statSource(mount) === undefined && !mayCreate(mount))
       mount.node.refuse(`names ${mount.source}, which does not exist: create it, or remove create_host_path`);
