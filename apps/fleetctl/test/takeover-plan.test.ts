@@ -19,6 +19,7 @@ import { checkOtherProjects } from "../src/takeover/other-projects.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../src/takeover/plan.ts";
 import type { ReplicaMount } from "../src/takeover/replicas.ts";
 import { checkOwnFiles, planCopy } from "../src/takeover/return-plan.ts";
+import { checkCopiedInputs } from "../src/takeover/same-files.ts";
 import { checkSentFiles } from "../src/takeover/sent-files.ts";
 import { listChanges } from "../src/takeover/settings.ts";
 import type { Site } from "../src/takeover/site.ts";
@@ -570,6 +571,20 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
     await expect(plan({}, ours)).rejects.toThrow("open.conf at /site.conf, but shop-web-1 does not");
     const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false })];
     await expect(plan({ mounts }, ours)).rejects.toThrow(`differs from ${root}/open.conf here`);
+  });
+
+  it("refuses to split a file of variables that is inside a directory from another server", async () => {
+    address = "old";
+    await write("compose.yaml", "name: shop\nservices: {web: {image: web, env_file: conf/app.env}}\n");
+    await write("conf/app.env", "PASSWORD=old");
+    const check = (name: string) => {
+      const findings = new Findings();
+      const pair = { name, ofDocker: `/opt/shop/${name}`, ofKeelson: `/var/lib/rkt/projects/shop/${name}` };
+      checkCopiedInputs(describeSituation({ directory: "/opt/shop" }, []), [pair], findings);
+      return findings.problems;
+    };
+    expect(check("uploads")).toEqual([]);
+    expect(check("conf")).toEqual([expect.stringContaining("conf/app.env would exist twice")]);
   });
 
   it("refuses a file that differs from the containers", async () => {

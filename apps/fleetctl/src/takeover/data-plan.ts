@@ -24,7 +24,14 @@ import {
 import { checkOtherProjects } from "./other-projects.ts";
 import { hasFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups, readRecords } from "./record.ts";
-import { checkLinks, checkReadFiles, checkServerDirectories, checkShared, isOfSystem } from "./same-files.ts";
+import {
+  checkCopiedInputs,
+  checkLinks,
+  checkReadFiles,
+  checkServerDirectories,
+  checkShared,
+  isOfSystem,
+} from "./same-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -61,6 +68,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   checkReaders(situation, copied, others, findings);
   checkNewMounts(situation, findings);
   checkWrittenSecrets(situation, findings);
+  checkCopiedInputs(situation, copied, findings);
   return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
 }
 

@@ -28,7 +28,8 @@ export async function describeSuccess(
   const moved = (record.origin?.paths ?? [])
     .filter(({ path }) => isWithin(path, PROJECT_DIRECTORY))
     .map(
-      ({ source, path }) => `${source} is now at ${path}. Edit it there: the services do not use the project's copy.\n`,
+      ({ source, path }) =>
+        `${source} is now at ${path}. Edit it there: the services do not mount the project's copy.\n`,
     );
   return (publishing.length > 0 ? pause : "") + moved.join("") + (await describeBackups(site)) + done;
 }

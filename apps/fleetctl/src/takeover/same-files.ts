@@ -1,8 +1,9 @@
 // Checks of files that apply in both directions.
+import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import { OF_MACHINE, type Project } from "@keelson/compose";
 import { quoteShellWord } from "@keelson/types";
-import { isBelow, isWithin } from "@keelson/volumes/copy";
+import { isBelow, isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import { type DockerContainer, isInDataRoot } from "./inventory.ts";
@@ -124,4 +125,19 @@ export async function checkServerDirectories(comparison: Comparison, findings: F
         `${container.name} can write to ${source}, which belongs to each server and is not copied. If that is data, move it to a place such as /srv first. Otherwise add --forget-data ${quoteShellWord(source)}`,
       );
     }
+}
+
+/** A file such as `.env` would exist twice if it is also in a mount that is copied from another server. */
+export function checkCopiedInputs(comparison: Comparison, copied: readonly Pair[], findings: Findings): void {
+  const { site, project, docker, forgetData } = comparison;
+  const [container] = docker.containers;
+  if (site.address === undefined || container === undefined) return;
+  const moved = copied.filter(({ ofKeelson }) => isWithin(ofKeelson, PROJECT_DIRECTORY));
+  const sources = moved.map(({ ofDocker }) => locateHere(project, container, ofDocker));
+  const inputs = project.inputs.filter((path) => !project.paths.includes(path)).map((path) => posix.resolve(path));
+  for (const input of inputs.filter((path) => sources.some((source) => isWithin(path, source))))
+    if (existsSync(input) && !forgetData.includes(input))
+      findings.refuse(
+        `${input} would exist twice: deploys read it here, but the services mount a copy in ${PROJECT_DIRECTORY}. If you will make each change in both, add --forget-data ${quoteShellWord(input)}`,
+      );
 }
