@@ -1,4 +1,4 @@
-// A machine keeps the copy of `../data` inside that of the project's directory. Whoever mounts `.` would then see it.
+// A machine keeps the copy of `../data` inside that of the project, where a service that mounts `.` would see it.
 import type { Node } from "../node.ts";
 import { isWithin } from "./colocate.ts";
 
