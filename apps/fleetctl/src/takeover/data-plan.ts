@@ -12,7 +12,6 @@ import { checkInactiveServices } from "./inactive-services.ts";
 import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import {
   isOnlyRead,
-  isWritten,
   listReaders,
   listSuccessions,
   listWriters,
@@ -24,14 +23,8 @@ import {
 import { checkOtherProjects } from "./other-projects.ts";
 import { hasFiles, type Probe, probe } from "./paths.ts";
 import { locateBackups, readRecords } from "./record.ts";
-import {
-  checkCopiedInputs,
-  checkLinks,
-  checkReadFiles,
-  checkServerDirectories,
-  checkShared,
-  isOfSystem,
-} from "./same-files.ts";
+import { checkCopiedInputs, checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
+import { checkWrittenSecrets } from "./sent-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
 
@@ -239,19 +232,6 @@ function checkNewMounts({ docker, replicas }: Situation, findings: Findings): vo
       if (!container.mounts.some((mount) => mount.target === target))
         findings.refuse(
           `the file mounts ${path} at ${target}, but ${container.name} does not. Remove that mount until after the takeover, or save any files that the container has there and run docker compose up -d`,
-        );
-    }
-}
-
-/** Docker mounts the file of a secret or a config, but a deploy sends a copy, which no later change reaches. */
-function checkWrittenSecrets({ docker, replicas, forgetData }: Situation, findings: Findings): void {
-  for (const { container, replica } of listSuccessions(replicas, docker.containers))
-    for (const { source, target, isVolume } of container.mounts) {
-      const isSent = replica.mounts.some((one) => one.target === target && one.kind === "sent");
-      if (source === undefined || isVolume || !isSent || isOfSystem(source) || forgetData.includes(source)) continue;
-      if (isWritten(source, [...docker.containers, ...docker.others]))
-        findings.refuse(
-          `a container can write to ${source}, but ${container.service} would keep the copy that a deploy has sent. Mount that file under volumes with :ro instead, and run docker compose up -d. If no container changes it, add --forget-data ${quoteShellWord(source)}`,
         );
     }
 }
