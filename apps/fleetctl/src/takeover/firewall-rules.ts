@@ -1,5 +1,6 @@
 // Finds the rules of a firewall that would treat our containers differently from Docker's. These functions are pure.
 import type { DockerNetwork } from "./inventory.ts";
+import { describeDocker, isInterface, KEELSON, type Side } from "./sides.ts";
 
 /** A rule of the administrator. Rules of one `chain` are compared with each other. */
 export interface Rule {
@@ -7,8 +8,6 @@ export interface Rule {
   readonly text: string;
 }
 
-/** Stands for the bridges and the addresses of Keelson's containers. */
-const OURS = { bridge: "rkt-project", subnet: "172.16.0.0/16" };
 const JUMP = "-A FORWARD -j DOCKER-USER";
 /** A rule without conditions, behind which no other has an effect. */
 const LAST_RULE = /^-A \S+ -j (?:RETURN|ACCEPT|DROP|REJECT)(?: |$)/;
@@ -62,50 +61,6 @@ export function readNftablesRules(text: string): Rule[] {
     else if (!FOREIGN_TABLE.test(table)) rules.push({ chain, text: removeComment(line) });
   }
   return rules;
-}
-
-function parseRange(text: string): { first: number; last: number } | undefined {
-  const toNumber = (address: string) => address.split(".").reduce((sum, part) => 256 * sum + Number(part), 0);
-  const [, from, length = "32", to] = /^(\d+(?:\.\d+){3})(?:\/(\d+)|-([\d.]+)|:\d+)?$/.exec(text) ?? [];
-  if (from === undefined) return undefined;
-  const first = toNumber(from);
-  return { first, last: to === undefined ? first + 2 ** (32 - Number(length)) - 1 : toNumber(to) };
-}
-
-function isInterface(word: string, bridge: string): boolean {
-  return /.[+*]$/.test(word) ? bridge.startsWith(word.slice(0, -1)) : word === bridge;
-}
-
-function isOfNetworks(word: string, networks: readonly Pick<DockerNetwork, "bridge" | "subnets">[]): boolean {
-  const range = parseRange(word);
-  if (range === undefined) return networks.some(({ bridge }) => isInterface(word, bridge));
-  const subnets = networks.flatMap((network) => network.subnets).map(parseRange);
-  return subnets.some((subnet) => subnet !== undefined && subnet.first <= range.last && range.first <= subnet.last);
-}
-
-function isOurs(word: string): boolean {
-  const range = parseRange(word);
-  const own = parseRange(OURS.subnet);
-  if (range === undefined || own === undefined) return isInterface(word, OURS.bridge);
-  return range.first <= own.first && own.last <= range.last;
-}
-
-/** Recognizes the containers of Docker, or those of Keelson, in the words of a rule. */
-interface Side {
-  /** Reports whether an interface or an address range includes some of these containers. */
-  readonly names: (word: string) => boolean;
-  /** Reports whether it includes all of them. */
-  readonly covers: (word: string) => boolean;
-}
-
-const KEELSON: Side = {
-  names: (word) => word.startsWith("rkt") || isOfNetworks(word, [{ bridge: OURS.bridge, subnets: [OURS.subnet] }]),
-  covers: isOurs,
-};
-
-function describeDocker(networks: readonly DockerNetwork[]): Side {
-  const names = (word: string) => isOfNetworks(word, networks);
-  return { names, covers: names };
 }
 
 /** Returns the rules that name a bridge or an address of one side, unless the same rule exists for the other. */
