@@ -11,6 +11,7 @@ import { checkDockerHostNames, checkGateways } from "./identity.ts";
 import { restartsAlways } from "./inventory.ts";
 import { explainLooseFiles, listLooseFiles, readChanges } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
+import { checkDockerAddresses } from "./named-addresses.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
@@ -37,6 +38,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkLooseFiles(situation, findings);
   await checkDockerHostNames(situation, findings);
   await checkGateways(situation, findings);
+  await checkDockerAddresses(situation, findings);
   checkInternalNetworks(situation, findings);
   checkFileServers(situation, findings);
   await checkAccess(situation, findings);

@@ -1,0 +1,44 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { tempDir } from "@keelson/testkit";
+import { expect, it } from "vitest";
+import { THIS_MACHINE } from "./computer.ts";
+import { Findings } from "./findings.ts";
+import { checkDockerAddresses, checkOwnAddresses, findOneSided } from "./named-addresses.ts";
+import { describeDocker, KEELSON } from "./sides.ts";
+import type { Comparison } from "./situation.ts";
+import { containerOf, mountOf, NETWORK } from "./testing.ts";
+
+it.for<[string, string | undefined]>([
+  ["TRUSTED_PROXIES=172.18.0.0/16", "172.18.0.0/16"],
+  ["DATABASE_URL=postgres://app@172.18.0.1:5432/shop", "172.18.0.1"],
+  ["listen 0.0.0.0;\nallow 172.18.0.0/24;", "172.18.0.0/24"],
+  ["TRUSTED_PROXIES=172.18.0.0/16,172.16.0.0/16", undefined],
+  ["TRUSTED_PROXIES=172.16.0.0/12", undefined],
+  ["  # host all all 172.18.0.0/16 trust", undefined],
+  ["VERSION=1.172.18.0.1", undefined],
+  ["MAIL_HOST=192.168.1.5", undefined],
+])("in %j, finds %s", ([text, range]) => {
+  expect(findOneSided(text, describeDocker([NETWORK]), KEELSON)).toBe(range);
+});
+
+it.skipIf(process.platform !== "linux")("searches configuration files in both directions, but no logs", async () => {
+  await using directory = await tempDir("addresses");
+  const { path } = directory;
+  await mkdir(`${path}/data`);
+  await writeFile(`${path}/data/pg_hba.conf`, "host all all 127.0.0.1/32 trust\nhost all all 172.18.0.0/16 md5\n");
+  await writeFile(`${path}/access.log`, "172.18.0.1 GET /\n172.16.3.1 GET /\n");
+  await writeFile(`${path}/site.conf`, "set_real_ip_from 172.16.0.0/16;\n");
+  const listProblems = async (check: typeof checkOwnAddresses, forgetData: string[] = []) => {
+    const containers = [containerOf("db", { attachments: [NETWORK], mounts: [mountOf(path, "/db")] })];
+    const replicas = [{ service: "db", index: 1, mounts: [{ target: "/db", kind: "data", path }] }];
+    const comparison = { site: { docker: THIS_MACHINE }, docker: { containers }, replicas, forgetData };
+    const findings = new Findings();
+    await check(comparison as unknown as Comparison, findings);
+    return findings.problems;
+  };
+  expect(await listProblems(checkDockerAddresses)).toEqual([
+    expect.stringContaining("pg_hba.conf names 172.18.0.0/16"),
+  ]);
+  expect(await listProblems(checkOwnAddresses)).toEqual([expect.stringContaining("site.conf names 172.16.0.0/16")]);
+  expect(await listProblems(checkDockerAddresses, ["db:addresses"])).toEqual([]);
+});
