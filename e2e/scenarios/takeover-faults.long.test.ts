@@ -209,7 +209,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       echo '    environment: { PASSWORD: new }' >>compose.yaml; fleetctl deploy .; cp /disk/site.yaml compose.yaml
       fleetctl exec site-web -- sh -c 'touch /www/lock; rm /www/index.html'; fleetctl stop site-web`);
     await expect(inSite("fleetctl destroy --to-docker .")).rejects.toThrow(
-      /would change site-web.*index\.html \(deleted\), \/www\/lock\..*lacks a firewall rule/s,
+      /would change site-web.*index\.html \(deleted\), \/www\/lock\..*firewall rules guard the published ports/s,
     );
     await inSite(`cp /disk/record ${record}; iptables -D ${rule}; fleetctl deploy .`);
   });

@@ -1,50 +1,29 @@
 // Checks that a takeover changes nobody's access: the same ports on the same addresses, under the same firewall rules.
 
 import { GUARD_KEYS, nameOf } from "@keelson/compose";
-import { judgeAdmission } from "@keelson/machine-guard/core";
 import { serviceName } from "@keelson/services/definition";
-import { parseJsonObject, quoteShellWord } from "@keelson/types";
+import { quoteShellWord } from "@keelson/types";
 import { publishedPorts, type UnitOption } from "@keelson/unit";
 import { checkAddresses } from "./addresses.ts";
-import { type Computer, THIS_MACHINE } from "./computer.ts";
+import { THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import {
-  admitsEverybody,
-  forwardsAll,
-  hasDockerChain,
-  listDockerOnly,
-  listGuards,
-  listKeelsonOnly,
-  listMissingGuards,
-  listOtherGuards,
-  readIptablesRules,
-  readNftablesRules,
-} from "./firewall-rules.ts";
+  checkDockerChain,
+  checkIpv6Clients,
+  checkRestrictions,
+  checkUnevenRules,
+  type Firewall,
+  judgeIncoming,
+  readFirewall,
+} from "./firewall.ts";
+import { admitsEverybody, listGuards } from "./firewall-rules.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkNetworks } from "./networks.ts";
 import { comparePorts, isLoopback } from "./ports.ts";
-import type { Comparison, Situation } from "./situation.ts";
-
-type Parties = Pick<Comparison, "site" | "forgetData">;
+import type { Comparison, Parties, Situation } from "./situation.ts";
 
 const INGRESS_PORTS = [80, 443];
-
-/** A computer without one of these programs has no rules of that kind. */
-const PRINT = `print() { if command -v "$1" >/dev/null; then "$@"; fi; printf '\\0'; }
-print iptables-save; print ip6tables-save; print nft --stateless list ruleset; print nft --json list ruleset
-print sed -n 's/^ *//; s/:.*//p' /proc/net/dev; cat /proc/net/if_inet6 2>/dev/null || :`;
-
-async function readFirewall(computer: Computer) {
-  const [ip = "", ip6 = "", nft = "", json = "", names = "", addresses = ""] = (await computer.run(PRINT)).split("\0");
-  // The fourth field is the scope, which is 00 for an address that other hosts can reach.
-  const hasIpv6 = /^\S+ \S+ \S+ 00 \S+ +(?!docker|br-|\s)/m.test(addresses);
-  return { computer, ip, ip6, nft, json, hasIpv6, interfaces: names.split("\n"), rules: readIptablesRules(ip) };
-}
-type Firewall = Awaited<ReturnType<typeof readFirewall>>;
-
-const judgeIncoming = ({ json, ip, ip6 }: Firewall, port: number) =>
-  judgeAdmission({ nft: parseJsonObject(json), ip, ip6 }, [port]);
 
 export const isPublic = ({ ports }: DockerContainer): boolean => ports.some(({ address }) => !isLoopback(address));
 
@@ -69,13 +48,12 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
 
   const exposed = [...moving, ...leftOut].find(isPublic);
   if (exposed !== undefined) checkDockerChain(theirs, exposed, findings);
-  const rules = [...theirs.rules, ...readNftablesRules(theirs.nft)];
   const attached = moving.flatMap(({ attachments }) => attachments);
-  for (const { chain, text } of isElsewhere ? [] : listDockerOnly(rules, attached))
-    findings.refuse(
-      `a firewall rule in ${chain} names a bridge or an address of Docker, and would not apply to the services: ${text}. Insert the same rule next to it for the interfaces rkt+ (rkt* in nftables) or the addresses 172.16.0.0/16, or write it without them`,
-    );
-  if (isElsewhere && moving.some(isPublic)) checkCopiedRules(situation, theirs, ours, findings);
+  checkUnevenRules(situation, theirs, ours, attached, findings);
+  if (!isElsewhere || !moving.some(isPublic)) return;
+  checkRestrictions(situation, theirs, ours, findings);
+  const ipv6Ports = replicas.flatMap((replica) => replica.ipv6Ports);
+  checkIpv6Clients(theirs, ours, ipv6Ports, findings);
 }
 
 /** The ingress replaces a proxy that is left out. It listens on the machine itself, so other rules apply to it. */
@@ -99,14 +77,6 @@ function checkIngress({ name, ports }: DockerContainer, theirs: Firewall, ours: 
   }
 }
 
-function checkDockerChain({ computer, ip, nft }: Firewall, exposed: DockerContainer, findings: Findings): void {
-  const usesNftables = nft.includes("table ip docker-bridges") && forwardsAll(ip);
-  if (!hasDockerChain(ip) && !usesNftables)
-    findings.refuse(
-      `Docker on ${computer.name} has not put its rules into iptables, so the ports of ${exposed.name} meet other firewall rules there than under Keelson. If the firewall was reloaded, restart Docker. Otherwise remove the ports for the move, and add them again afterwards`,
-    );
-}
-
 /** Nothing says which ports a container opens in the network of its server, so their rules cannot be compared. */
 export function checkHostNetwork(
   { site, forgetData }: Parties,
@@ -121,17 +91,6 @@ export function checkHostNetwork(
         `${name} uses the network of its server, so its ports would meet another firewall. Restrict them there in the same way, and then add --forget-data ${consent}`,
       );
   }
-}
-
-/** A firewall does not move with the application. */
-function checkCopiedRules({ site, forgetData }: Parties, from: Firewall, to: Firewall, findings: Findings): void {
-  const consent = `${site.project}:firewall`;
-  if (forgetData.includes(consent)) return;
-  const list = ({ rules, nft }: Firewall) => [...listGuards(rules), ...listOtherGuards(rules, readNftablesRules(nft))];
-  for (const { text } of listMissingGuards(list(from), list(to), to.interfaces))
-    findings.refuse(
-      `${to.computer.name} lacks a firewall rule that guards the published ports on ${from.computer.name}: ${text}. Add these rules in the same order, in front of any -j RETURN, and with the names of that server's interfaces. Have them restored at each boot. If the ports are restricted in another way, add --forget-data ${consent}`,
-    );
 }
 
 /**
@@ -153,12 +112,16 @@ export async function checkReturningPorts(
   const theirs = await readFirewall(site.docker);
   const ours = site.address === undefined ? theirs : await readFirewall(THIS_MACHINE);
   if (listGuards(ours.rules).length > 0) checkDockerChain(theirs, exposed, findings);
-  if (site.address !== undefined) checkCopiedRules(parties, ours, theirs, findings);
   const attached = containers.flatMap(({ attachments }) => attachments);
-  for (const { text } of listKeelsonOnly(theirs.rules, attached))
-    findings.refuse(
-      `a firewall rule on ${site.docker.name} names a bridge or an address of Keelson, and would not apply to Docker's containers: ${text}. Insert the same rule next to it for the interfaces br-+, or write it without them`,
-    );
+  checkUnevenRules(parties, ours, theirs, attached, findings);
+  if (site.address !== undefined) {
+    checkRestrictions(parties, ours, theirs, findings);
+    const open = containers
+      .flatMap(({ ports }) => ports)
+      .filter((one) => one.address === "::" && one.protocol === "tcp");
+    const ipv6Ports = open.flatMap(({ port }) => port ?? []);
+    checkIpv6Clients(ours, theirs, ipv6Ports, findings);
+  }
   for (const { name, service, ports } of containers) {
     const unit = units.find((one) => one.name === `${serviceName(site.project, nameOf(service))}@1.service`);
     for (const { port, protocol, address } of ports) {

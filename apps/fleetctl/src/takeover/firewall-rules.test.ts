@@ -2,11 +2,9 @@ import { expect, it } from "vitest";
 import {
   admitsEverybody,
   hasDockerChain,
-  listDockerOnly,
   listGuards,
-  listKeelsonOnly,
-  listMissingGuards,
   listOtherGuards,
+  listUnevenRules,
   readIptablesRules,
   readNftablesRules,
 } from "./firewall-rules.ts";
@@ -26,18 +24,39 @@ ${rules.map((rule) => `-A ${rule}`).join("\n")}
 -A POSTROUTING -s 172.18.0.0/16 ! -o ${bridge} -j MASQUERADE
 `;
 
-it.for<[string[], number]>([
-  [[], 0],
-  [["DOCKER-USER -i eth0 -p tcp -m conntrack --ctorigdstport 8080 -j DROP"], 0],
-  [["DOCKER-USER -d 172.16.0.0/12 -j DROP", "INPUT -i docker0 -j ACCEPT"], 0],
-  [['INPUT -m comment --comment "not 172.18.0.1" -j ACCEPT'], 0],
-  [["DOCKER-USER -s 172.16.0.0/12 -j RETURN", "DOCKER-USER -d 172.18.0.2/32 -j DROP"], 1],
-  [["DOCKER-USER -o br-+ -j DROP", "ufw-user-input -s 172.18.0.0/16 -j ACCEPT"], 2],
-  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -o rkt+ -j DROP"], 0],
-  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -j RETURN", "DOCKER-USER -o rkt+ -j DROP"], 1],
-  [["INPUT -s 172.18.0.0/16 -j ACCEPT", "INPUT -s 172.16.0.0/16 -j ACCEPT"], 0],
-])("finds among %j %i rules that apply only to Docker", ([rules, count]) => {
-  expect(listDockerOnly(readIptablesRules(save(...rules)), [NETWORK])).toHaveLength(count);
+const PART = "a part of docker";
+
+it.for<[string[], string[]]>([
+  [[], []],
+  [["DOCKER-USER -i eth0 -p tcp -m conntrack --ctorigdstport 8080 -j DROP"], []],
+  [["DOCKER-USER -d 172.16.0.0/12 -j DROP", "INPUT -i docker0 -j ACCEPT"], []],
+  [['INPUT -m comment --comment "not 172.18.0.1" -j ACCEPT'], []],
+  [["DOCKER-USER -s 172.16.0.0/12 -d 172.18.0.2/32 -j DROP"], [PART]],
+  [["DOCKER-USER -d 172.18.0.2/32 -j ACCEPT", "DOCKER-USER -d 172.16.0.0/16 -j ACCEPT"], [PART]],
+  [
+    ["DOCKER-USER -o br-+ -j DROP", "ufw-user-input -s 172.18.0.0/16 -j ACCEPT"],
+    ["docker", "docker"],
+  ],
+  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -o rkt+ -j DROP"], []],
+  [["DOCKER-USER -o br-+ -j DROP", "DOCKER-USER -j RETURN", "DOCKER-USER -o rkt+ -j DROP"], ["docker"]],
+  [["INPUT -s 172.18.0.0/16 -j ACCEPT", "INPUT -s 172.16.0.0/16 -j ACCEPT"], []],
+  [
+    ["DOCKER-USER -o rkt+ -j DROP", "DOCKER-USER -d 172.16.64.2/32 -j DROP"],
+    ["keelson", "keelson"],
+  ],
+  [["DOCKER-USER -d 172.19.0.0/16 -j ACCEPT", "DOCKER-USER -d 172.16.0.0/16 -j ACCEPT"], ["keelson"]],
+])("finds among %j rules that apply only to %j", ([rules, sides]) => {
+  expect(listUnevenRules(readIptablesRules(save(...rules)), [NETWORK]).map(({ side }) => side)).toEqual(sides);
+});
+
+it("accepts a twin only if the rules include every network of the project", () => {
+  const networks = [NETWORK, { ...NETWORK, bridge: "br-back", subnets: ["172.19.0.0/16"] }];
+  const list = (...seconds: number[]) => {
+    const rules = seconds.map((second) => `DOCKER-USER -d 172.${second}.0.0/16 -j ACCEPT`);
+    return listUnevenRules(readIptablesRules(save(...rules)), networks);
+  };
+  expect(list(16, 18)).toMatchObject([{ side: PART }]);
+  expect(list(16, 18, 19)).toEqual([]);
 });
 
 it.for<[string, string, number]>([
@@ -47,7 +66,7 @@ it.for<[string, string, number]>([
   ["ip filter", 'oifname "br-*" drop', 0],
 ])("finds in the table %s with %s %i rules that apply only to Docker", ([table, rule, count]) => {
   const text = `table ${table} {\n\tchain forward {\n\t\t${rule}\n\t}\n}\n`;
-  expect(listDockerOnly(readNftablesRules(text), [NETWORK])).toHaveLength(count);
+  expect(listUnevenRules(readNftablesRules(text), [NETWORK])).toHaveLength(count);
 });
 
 const UFW_DOCKER = ["DOCKER-USER -j ufw-user-forward", "DOCKER-USER -d 172.16.0.0/12 -j deny", "deny -j DROP"];
@@ -66,14 +85,6 @@ it.for<[string[], boolean]>([
 it("counts the chains to which DOCKER-USER leads among its rules", () => {
   const rules = readIptablesRules(save(...UFW_DOCKER, "DOCKER-USER -j RETURN", "INPUT -j DROP"));
   expect(listGuards(rules).map(({ text }) => text.slice("-A ".length))).toEqual(UFW_DOCKER);
-});
-
-it.for<[string[], number]>([
-  [["DOCKER-USER -d 172.16.0.0/12 -j DROP", "INPUT -i rkt+ -j ACCEPT"], 0],
-  [["DOCKER-USER -o rkt+ -j DROP", "DOCKER-USER -d 172.16.64.2/32 -j DROP"], 2],
-  [["DOCKER-USER -o rkt+ -j DROP", "DOCKER-USER -o br-+ -j DROP"], 0],
-])("finds among %j %i restrictions that Docker would escape", ([rules, count]) => {
-  expect(listKeelsonOnly(readIptablesRules(save(...rules)), [NETWORK])).toHaveLength(count);
 });
 
 it("notices a Docker that does not manage iptables", () => {
@@ -101,18 +112,4 @@ it("counts a rule that drops packets before they are translated", () => {
   expect(listOtherGuards(readIptablesRules(`${save()}*mangle\n${rule}\n`), [])).toEqual([
     { chain: "PREROUTING", text: rule },
   ]);
-});
-
-const OFFICE = "DOCKER-USER -s 192.0.2.7/32 -j RETURN";
-const dropOn = (name: string) => `DOCKER-USER -i ${name} -j DROP`;
-
-it.for<[string[], number]>([
-  [[OFFICE, dropOn("eth0"), "DOCKER-USER -j RETURN"], 0],
-  [[OFFICE, dropOn("eth+")], 0],
-  [[OFFICE, dropOn("ens3")], 1],
-  [[dropOn("eth0"), OFFICE], 1],
-  [["DOCKER-USER -j RETURN", OFFICE, dropOn("eth0")], 2],
-])("finds that another server with %j lacks %i guards", ([rules, count]) => {
-  const read = (lines: string[]) => listGuards(readIptablesRules(save(...lines)));
-  expect(listMissingGuards(read([OFFICE, dropOn("ens3")]), read(rules), ["lo", "eth0"])).toHaveLength(count);
 });

@@ -1,6 +1,6 @@
 // Finds the rules of a firewall that would treat our containers differently from Docker's. These functions are pure.
 import type { DockerNetwork } from "./inventory.ts";
-import { describeDocker, isInterface, KEELSON, type Side } from "./sides.ts";
+import { describeNetworks, KEELSON } from "./sides.ts";
 
 /** A rule of the administrator. Rules of one `chain` are compared with each other. */
 export interface Rule {
@@ -63,24 +63,34 @@ export function readNftablesRules(text: string): Rule[] {
   return rules;
 }
 
-/** Returns the rules that name a bridge or an address of one side, unless the same rule exists for the other. */
-function listOneSided(rules: readonly Rule[], from: Side, to: Side): Rule[] {
-  const split = ({ text }: Rule) => text.split(/[\s",{}]+/);
-  const generalize = (rule: Rule) =>
-    [rule.chain, ...split(rule).map((word) => (to.covers(word) || from.names(word) ? "@" : word))].join(" ");
-  const adapted = new Set(rules.filter((rule) => split(rule).some(to.covers)).map(generalize));
-  return rules.filter((rule) => split(rule).some(from.names) && !adapted.has(generalize(rule)));
+/** A rule that treats Docker's containers and ours differently, and which of them it applies to. */
+export interface UnevenRule extends Rule {
+  readonly side: "docker" | "a part of docker" | "keelson";
 }
 
-/** Returns the rules that apply to containers in some of Docker's networks, but not to ours. */
-export const listDockerOnly = (rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] =>
-  listOneSided(rules, describeDocker(networks), KEELSON);
-
-/** Returns the rules that restrict our containers, but not those in some of Docker's networks. */
-export const listKeelsonOnly = (rules: readonly Rule[], networks: readonly DockerNetwork[]): Rule[] =>
-  listOneSided(listGuards(rules), KEELSON, describeDocker(networks)).filter(
-    ({ text }) => !/ -j (?:ACCEPT|RETURN)$/.test(text),
-  );
+/**
+ * Returns the rules that name containers, unless they and their twins include all containers of both sides. Twins
+ * differ only in the containers that they name. A rule for a part of Docker's has no twin, because no interface or
+ * range stands for the same part of ours.
+ */
+export function listUnevenRules(rules: readonly Rule[], networks: readonly DockerNetwork[]): UnevenRule[] {
+  if (networks.length === 0) return [];
+  const docker = describeNetworks(networks);
+  const isEven = (words: readonly string[]) => docker.covers(words) && KEELSON.covers(words);
+  const isSided = (word: string) => (docker.names(word) || KEELSON.names(word)) && !isEven([word]);
+  const split = ({ text }: Rule) => text.split(/[\s",{}]+/);
+  const generalize = (rule: Rule) => [rule.chain, ...split(rule).map((word) => (isSided(word) ? "@" : word))].join(" ");
+  const uneven: UnevenRule[] = [];
+  for (const twins of Map.groupBy(rules, generalize).values()) {
+    const words = twins.flatMap(split).filter(isSided);
+    if (words.length === 0 || isEven(words)) continue;
+    const ofDocker = twins.filter((rule) => split(rule).filter(isSided).some(docker.names));
+    const side = docker.covers(words) ? "docker" : "a part of docker";
+    if (ofDocker.length > 0) uneven.push(...ofDocker.map((rule) => ({ ...rule, side }) as const));
+    else uneven.push(...twins.map((rule) => ({ ...rule, side: "keelson" }) as const));
+  }
+  return uneven;
+}
 
 /** Returns the rules of the chain DOCKER-USER, and those of the chains to which it leads. */
 export function listGuards(rules: readonly Rule[]): Rule[] {
@@ -92,28 +102,6 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
       if (target !== undefined) chains.add(target);
     }
   return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
-}
-
-const INTERFACE = /(?<=^| )(-[io]|[io]if(?:name)?(?: !=)?) "?([^\s"{]+)"?/g;
-
-/**
- * Returns the guards that another computer lacks, or has in another order. Its interfaces may have other names, but a
- * rule that names none of them has no effect.
- */
-export function listMissingGuards(
-  wanted: readonly Rule[],
-  present: readonly Rule[],
-  interfaces: readonly string[],
-): Rule[] {
-  const exists = (word: string) => /^(?:rkt|br-)[+*]$/.test(word) || interfaces.some((name) => isInterface(word, name));
-  const effective = present.filter(({ text }) => text.matchAll(INTERFACE).every(([, , word = ""]) => exists(word)));
-  const texts = effective.map(({ text }) => text.replaceAll(INTERFACE, "$1"));
-  const positions = new Map<string, number>();
-  return wanted.filter(({ chain, text }) => {
-    const found = texts.indexOf(text.replaceAll(INTERFACE, "$1"), positions.get(chain));
-    if (found >= 0) positions.set(chain, found + 1);
-    return found < 0;
-  });
 }
 
 /** Returns the rules outside of DOCKER-USER that can keep clients from a published port. */

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { THIS_MACHINE } from "./computer.ts";
 import { Findings } from "./findings.ts";
 import { checkDockerAddresses, checkOwnAddresses, findOneSided } from "./named-addresses.ts";
-import { describeDocker, KEELSON } from "./sides.ts";
+import { describeNetworks, KEELSON } from "./sides.ts";
 import type { Comparison } from "./situation.ts";
 import { containerOf, mountOf, NETWORK } from "./testing.ts";
 
@@ -18,7 +18,7 @@ it.for<[string, string | undefined]>([
   ["VERSION=1.172.18.0.1", undefined],
   ["MAIL_HOST=192.168.1.5", undefined],
 ])("in %j, finds %s", ([text, range]) => {
-  expect(findOneSided(text, describeDocker([NETWORK]), KEELSON)).toBe(range);
+  expect(findOneSided(text, describeNetworks([NETWORK]), KEELSON)).toBe(range);
 });
 
 it.skipIf(process.platform !== "linux")("searches configuration files in both directions, but no logs", async () => {

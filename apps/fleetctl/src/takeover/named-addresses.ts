@@ -5,7 +5,7 @@ import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { isOfSystem } from "./same-files.ts";
-import { describeDocker, KEELSON, type Side } from "./sides.ts";
+import { describeNetworks, KEELSON, type Side } from "./sides.ts";
 import type { Comparison } from "./situation.ts";
 
 /** Logs and databases are full of addresses, so only files with such names count, near the top of a mount. */
@@ -29,7 +29,7 @@ export function findOneSided(text: string, from: Side, to: Side): string | undef
   const ranges: string[] = active.match(new RegExp(String.raw`(?<![\w.])${ADDRESS}(?![\w.])`, "g")) ?? [];
   // This one usually means all interfaces or all clients, and says nothing about the others in a list.
   const specific = ranges.filter((range) => !range.startsWith("0.0.0.0"));
-  return specific.some(to.covers) ? undefined : specific.find(from.names);
+  return to.covers(specific) ? undefined : specific.find(from.names);
 }
 
 async function readSettings(computer: Computer, container: DockerContainer, paths: readonly string[]) {
@@ -55,7 +55,7 @@ export async function checkDockerAddresses({ site, docker, replicas, forgetData 
     if (container.attachments.length === 0 || forgetData.includes(consent)) continue;
     const paths = container.mounts.flatMap(({ source }) => source ?? []);
     for (const { name, text } of await readSettings(site.docker, container, paths)) {
-      const range = findOneSided(text, describeDocker(container.attachments), KEELSON);
+      const range = findOneSided(text, describeNetworks(container.attachments), KEELSON);
       if (range !== undefined) findings.refuse(explain(name, range, "172.16.0.0/16", consent));
     }
   }
@@ -69,7 +69,7 @@ export async function checkOwnAddresses({ docker, replicas, forgetData }: Compar
     if (subnets.length === 0 || forgetData.includes(consent)) continue;
     const paths = replica.mounts.flatMap(({ path }) => path ?? []);
     for (const { name, text } of await readSettings(THIS_MACHINE, container, paths)) {
-      const range = findOneSided(text, KEELSON, describeDocker(container.attachments));
+      const range = findOneSided(text, KEELSON, describeNetworks(container.attachments));
       if (range !== undefined) findings.refuse(explain(name, range, subnets.join(" and "), consent));
     }
   }

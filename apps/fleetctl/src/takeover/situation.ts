@@ -17,6 +17,8 @@ export interface Comparison {
   readonly forgetData: readonly string[];
 }
 
+export type Parties = Pick<Comparison, "site" | "forgetData">;
+
 /** Everything from which a takeover is planned. */
 export interface Situation extends Comparison {
   readonly replicas: readonly NewReplica[];

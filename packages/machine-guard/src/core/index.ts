@@ -1,4 +1,4 @@
 // The pure part.
-export { judgeAdmission } from "./firewall/admission.ts";
+export { admitsStrangers, judgeAdmission } from "./firewall/admission.ts";
 export { listIrreplaceableImages } from "./kept-images.ts";
 export { isShort } from "./memory.ts";
