@@ -307,14 +307,14 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inAlbum(`echo '${ALBUM}' >compose.yaml; echo one >uploads/photo; fleetctl deploy .
       echo '${JSON.stringify(ALBUM_RECORD)}' >/var/lib/rkt/takeovers/album.json`);
     const said = await inAlbum("mv uploads/photo uploads/other; fleetctl deploy .");
-    expect(said).toMatch(/Your copy of \.\/uploads differs .* is not sent\. To send it, run rsync/);
+    expect(said).toMatch(/Your copy of \.\/uploads may differ .* is not sent\. If it is the newer one, run rsync/);
     expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("photo\n");
     expect(await inAlbum("fleetctl deploy .")).toBe("album-web: unchanged\n");
     const mountPart = (name: string) =>
       inAlbum(`echo '${ALBUM.replace("/uploads]", `/uploads, ./uploads/${name}:/part:ro]`)}' >part.yaml
         echo changed >uploads/${name}; fleetctl deploy --dry-run part.yaml`);
     await expect(mountPart("new")).rejects.toThrow("./uploads/new, which is inside a directory that came from Docker");
-    expect(await mountPart("photo")).toContain("Your copy of ./uploads/photo differs");
+    expect(await mountPart("photo")).toContain("Your copy of ./uploads/photo may differ");
     await inAlbum("rm /var/lib/rkt/projects/album/uploads/photo; fleetctl rollback album");
     expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("");
   });

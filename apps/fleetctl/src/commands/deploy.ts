@@ -22,7 +22,7 @@ import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
 import { requireOriginPaths } from "../deploy/gone-paths.ts";
-import { readOrigin } from "../deploy/origin.ts";
+import { readOrigin, rememberChanges } from "../deploy/origin.ts";
 import { explainPastedText } from "../deploy/pasted-text.ts";
 import { planRenewal, type Renewal, renewVolumes, showRenewal } from "../deploy/renewal.ts";
 import { uploadFiles } from "../deploy/uploads.ts";
@@ -154,7 +154,8 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
   if (project !== undefined && !flags.mayStartEmpty) await checkDockerVolumes(context, definitions, before, project);
   const replaced = before.filter(({ name }) => definitions.some((one) => one.name === name));
   if (origin !== undefined && mayRevert) await requireOriginPaths(context, origin, replaced);
-  const exitCode = await start(await checkDirectories(context, definitions, before));
+  const checked = await checkDirectories(context, definitions, before);
+  const exitCode = await start(checked.map((one) => (origin ? rememberChanges(one, origin, before) : one)));
   if (exitCode === 0 && !isDryRun) await removeSuperseded(context, superseded);
   return exitCode;
 }

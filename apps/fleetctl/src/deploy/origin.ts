@@ -4,6 +4,7 @@ import { posix, resolve } from "node:path";
 import { locateInside, nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
 import { ApiError } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
+import { type Definition, identifyAdvice, LIST_MAX } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { containerMounts } from "@keelson/unit";
 import { isBelow, isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
@@ -50,22 +51,47 @@ export async function readOrigin(
   });
   const origin = answer?.origin ?? (await findEarlierTakeover(context, project.name, own, isDryRun));
   if (origin === undefined) return undefined;
-  const isMachine = (await findThisMachine(context)) !== undefined;
+  const here = (await findThisMachine(context))?.name;
   const volumes = own.flatMap((service) => service.volumes ?? []);
   const later = listLaterPaths(project, origin);
   const paths: OriginPath[] = [];
   for (const one of [...origin.paths, ...later]) {
     const { source, path, digest } = one;
     const local = resolve(project.directory, source);
-    const found = isMachine && (await isSameFile(local, path)) ? NOTHING : await digestFiles(local);
-    const machine = volumes.find((volume) => isWithin(path, volume.path))?.machine ?? "MACHINE";
-    const isSame = found === NOTHING || (found !== undefined && found === digest);
-    const warning = isSame ? undefined : explainUnsent(project, local, `${machine}:${path}`, found);
+    const machine = volumes.find((volume) => isWithin(path, volume.path))?.machine ?? here ?? "MACHINE";
+    // After a move, the earlier machine still has files at the same path.
+    const isMounted = machine === here && (await isSameFile(local, path));
+    const found = isMounted ? NOTHING : await digestFiles(local);
+    const isUnchanged = found !== undefined && found === digest && !hasChangedBefore(source, own);
+    const warning =
+      found === NOTHING || isUnchanged ? undefined : explainUnsent(project, local, `${machine}:${path}`, found);
     const isMissing = later.includes(one) && (await lacksPath(context, machine, path));
     const problem = isMissing ? explainMissing(source, `${machine}:${path}`) : undefined;
     paths.push({ source, path, warning, isRepeated: found === undefined, problem });
   }
   return { paths, keepsPorts: origin.keepsPorts };
+}
+
+const markChange = (source: string): string => identifyAdvice(`changed ${source}`);
+
+const hasChangedBefore = (source: string, services: readonly ServiceEntity[]): boolean =>
+  services.some(({ givenAdvice }) => givenAdvice?.includes(markChange(source)));
+
+/**
+ * Has the cluster remember the paths whose copies have ever differed. The user may have sent those by hand, so that a
+ * copy with Docker's content now differs from the machine's. Even a project's credential can store advice.
+ */
+export function rememberChanges(
+  definition: Definition,
+  origin: Origin,
+  existing: readonly ServiceEntity[],
+): Definition {
+  const deployed = existing.filter(({ name }) => name === definition.name);
+  const changed = origin.paths.filter(
+    ({ source, warning }) => warning !== undefined || hasChangedBefore(source, deployed),
+  );
+  const advice = [...changed.map(({ source }) => markChange(source)), ...(definition.advice ?? [])];
+  return { ...definition, advice: advice.slice(0, LIST_MAX) };
 }
 
 /** Returns the parts of Docker's directories that the file has begun to mount by themselves. */
@@ -98,7 +124,8 @@ const isUnknownCall = (error: unknown): boolean =>
 function explainUnsent(project: Project, local: string, remote: string, digest: string | undefined): string {
   const source = nameSource(project.directory, local);
   const slash = project.host.stat(local)?.isDirectory === true ? "/" : "";
-  const state = digest === undefined ? "is too large to be compared" : `differs from Docker's (checksum ${digest})`;
-  const command = `rsync -rt ${quoteShellWord(source + slash)} ${quoteShellWord(`root@${remote}${slash}`)}`;
-  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. To send it, run ${command}, which overwrites the files there, and then fleetctl restart`;
+  const state = digest === undefined ? "is too large to be compared" : `may differ (checksum ${digest})`;
+  // A file that rsync replaces would lose its owner.
+  const command = `rsync -rt --inplace ${quoteShellWord(source + slash)} ${quoteShellWord(`root@${remote}${slash}`)}`;
+  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. If it is the newer one, run ${command}, and then fleetctl restart. That command overwrites files, but deletes none, and new ones belong to root, so you may also need rm or chown there`;
 }
