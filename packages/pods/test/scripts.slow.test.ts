@@ -110,6 +110,15 @@ it.skipIf(!isRoot)("rt-forward keeps a pod of a takeover apart from Docker's net
   ]);
 });
 
+it.skipIf(!isRoot)("rt-forward applies DOCKER-USER on a machine to which a takeover's service has moved", async () => {
+  await using work = await tempDir("moved");
+  const script = `. $S/rt-forward; ON_MACHINE=; net=/run/pod/net/0-fleet.shop
+    mkdir -p $net /var/lib/rkt/projects/.pins/shop.from-docker; : >$net/00-bridge
+    show() { iptables -S FORWARD | sed -n 's/.* -j //p' | xargs; }; result='{"address": "172.16.64.2/24"}'
+    forward_rules -A uuid $net "$result"; show; forward_rules -D uuid $net "$result"; show`;
+  expect(await shell(work.path, script, "--net")).toBe("DOCKER-USER DROP RKT-DOCKER ACCEPT ACCEPT\nDOCKER-USER\n");
+});
+
 it.skipIf(!isRoot)("rt-create follows a later chown or chmod, unless the directory has been written to", async () => {
   await using work = await tempDir("access");
   const script = `mkdir /run/sent; echo a >/run/sent/a; p=/var/lib/rkt/projects/shop

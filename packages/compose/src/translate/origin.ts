@@ -86,7 +86,10 @@ export function mountFromDocker(mount: Mount): void {
   addMount(mount);
 }
 
-/** Keeps a service on the machine where Docker ran it, if it uses that machine's ports, files or devices. */
+/**
+ * Keeps a service on the machine where Docker ran it, if it uses that machine's ports, files or devices. The script
+ * rt-forward looks for this directory.
+ */
 export function tieToMachine(out: Output): void {
   const isTied = out.assignments.some(
     ({ name, value }) =>
