@@ -1,5 +1,5 @@
 import type * as Files from "node:fs/promises";
-import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { memoryDir } from "@keelson/testkit";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -96,7 +96,7 @@ it("keeps a directory that appeared after a crash, until the old copy is removed
   expect([await read(), await readdir(root.join(".keelson-old"))]).toEqual(["new,new", []]);
 });
 
-it("installs behind the operator's link, and creates missing parents", async () => {
+it("installs behind the operator's link, and creates missing parents that keep other accounts out", async () => {
   const { root, work } = await setUp();
   await symlink("disk/x/y", root.join("link"));
   const volume = { id: "c", path: root.join("link") };
@@ -104,6 +104,7 @@ it("installs behind the operator's link, and creates missing parents", async () 
   await sealIncoming(volume, work);
   expect(await FILE_TASKS.install({ volumes: [volume] }, work)).toEqual({ setAside: [] });
   expect(await readFile(root.join("disk/x/y"), "utf8")).toBe("new");
+  expect((await stat(root.join("disk"))).mode & 0o777).toBe(0o700);
 });
 
 it("refuses a link as new data, and as the directory for old copies", async () => {

@@ -10,6 +10,7 @@ import {
   checkStore,
   findCopy,
   findIncoming,
+  makeParents,
   makeStore,
   type OperationFiles,
   readIncomingState,
@@ -47,7 +48,7 @@ export async function installVolumes(
       await setAside(volume, work.assignment.operation);
       // From here on, data at the volume's path can only be the new data.
       await writeIncomingState(volume, work, "installing");
-      await makeDirectories(dirname(resolvePath(volume.path)), 0o755);
+      await makeParents(resolvePath(volume.path));
       await renameDurably(source, resolvePath(volume.path));
     } else await syncPath(dirname(resolvePath(volume.path)));
     await markFilled(volume);

@@ -36,11 +36,23 @@ export function findCopy(kind: CopyKind, volume: VolumeRef, operation: string): 
   return join(directory, prefix + kind, `${checkId(operation)}.${checkId(volume.id)}`);
 }
 
+/**
+ * Creates the missing directories above a volume. On its earlier machine, one of them may have been all that kept other
+ * accounts out, as a home directory often is. So the outermost is private, unless units need it for `StateDirectory=`.
+ */
+export async function makeParents(path: string): Promise<void> {
+  const parent = dirname(path);
+  let outermost = parent;
+  while (!(await pathExists(dirname(outermost)))) outermost = dirname(outermost);
+  const isPrivate = [VOLUME_DIRECTORY, PROJECT_DIRECTORY].includes(outermost) || !isBelow(outermost, "/var/lib");
+  if (isPrivate) await makeDirectories(outermost, 0o700);
+  await makeDirectories(parent, 0o755);
+}
+
 /** Creates the directory that will contain a copy. Only root can enter it. */
 export async function makeStore(copy: string): Promise<void> {
   const store = dirname(copy);
-  const base = dirname(store);
-  await makeDirectories(base, base === VOLUME_DIRECTORY ? 0o711 : 0o755);
+  await makeParents(store);
   await makeDirectories(store, 0o700);
   await checkStore(copy);
 }
