@@ -105,6 +105,8 @@ echo /usr/lib/rkt >>"$list"
 ln -s "$here/usr/lib/rkt" /usr/lib/rkt
 
 for file in etc/keelson/*; do [ -e "/$file" ] || cp "$file" "/$file"; done
+# The files in volumes often have no protection of their own. An existing directory keeps its mode.
+mkdir -p -m 0700 /var/lib/rkt/volumes /var/lib/rkt/projects || true
 systemd-sysusers "$here"/usr/lib/sysusers.d/*.conf
 if [ -d /run/systemd/system ]; then
   systemd-tmpfiles --create "$here"/usr/lib/tmpfiles.d/*.conf || true
