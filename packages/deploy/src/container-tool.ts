@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { finished } from "node:stream/promises";
 import type { Build } from "@keelson/compose";
 import { CommandError, run } from "@keelson/host/command";
+import { checkContext } from "./build-context.ts";
 import { DeployError } from "./host.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -59,6 +60,7 @@ export class ContainerTool {
   /** Builds an image, and passes the tool's output on. @throws DeployError */
   async build(build: Build, tag: string, architecture: string, onLine: (line: string) => void): Promise<BuiltImage> {
     const { context, dockerfile, flags, variables, secrets } = build;
+    await checkContext(context);
     const hidden = [...variables].filter(([name]) => !OF_TOOL.test(name));
     // The ID comes from a tag of our own. --iidfile would fail with Ubuntu's snap, which cannot write to our temporary directory.
     const ownTag = `localhost/fleetctl-build:${randomBytes(8).toString("hex")}`;
