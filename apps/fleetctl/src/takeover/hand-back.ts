@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { formatSize } from "@keelson/cli";
 import type { Project } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
-import { isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
+import { isWithin } from "@keelson/volumes/copy";
 import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
@@ -76,8 +76,6 @@ export async function finishReturn(context: Context, site: Site, project: Projec
   await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error;
   });
-  // rt-forward would otherwise treat a later project of that name as one from Docker.
-  await THIS_MACHINE.run('[ ! -d "$1" ] || rmdir "$1"', [`${PROJECT_DIRECTORY}/.pins/${site.project}.from-docker`]);
   await removeRecord(site.project);
 }
 
