@@ -44,6 +44,7 @@ const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pa
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
 const NOTES = "services: {web: {image: box, init: true, command: httpd -f, volumes: ['.:/app']}}";
+const STORE = "services: {db: {image: store, init: true, command: httpd -f, volumes: [data:/db]}}\nvolumes: {data: {}}";
 const LEDGER = `services:
   web: {build: ., init: true, volumes: ["data:/data"]}
   wiki: {image: box, init: true, command: httpd -f, profiles: [wiki]}
@@ -59,7 +60,7 @@ const ALBUM_RECORD = {
 const INTERRUPTED_RECORD = { ...ALBUM_RECORD, phase: "returning", address: "root@old.example.com", paths: [] };
 
 const GALLERY = `services:
-  web: {image: box, init: true, command: httpd -f, volumes: ["data:/data"], secrets: [password]}
+  web: {image: box, init: true, command: httpd -f, volumes: ["data:/data"], secrets: [password], ports: ["8090:80"]}
 volumes: {data: {}}
 secrets: {password: {environment: PASSWORD}}`;
 
@@ -255,6 +256,14 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inGallery(GO_BACK)).rejects.toThrow("Docker's box is not that image");
     await inGallery(`docker tag box:1 box\n${GO_BACK}`);
     expect(await inGallery("docker compose exec -T web ls /data")).toBe("later\nphoto\n");
+  });
+
+  it("takes back a database that was born in the cluster, inside a named volume above the image's", async () => {
+    const inWiki = (script: string) => servers.on("m1", `mkdir -p wiki; cd wiki\n${script}`);
+    await inWiki(`printf 'FROM box\\nRUN mkdir -p /db/data\\nVOLUME /db/data' | docker build -t store -
+      fleetctl image push store; echo '${STORE}' >compose.yaml; fleetctl deploy .
+      fleetctl exec wiki-db -- touch /db/data/rows\n${GO_BACK}`);
+    expect(await inWiki("docker compose exec -T db ls /db/data")).toBe("rows\n");
   });
 
   it("leaves the project's own directory to Docker, and does not delete it under a running container", async () => {

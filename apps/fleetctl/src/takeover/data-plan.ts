@@ -21,7 +21,7 @@ import {
   type Pair,
 } from "./matching.ts";
 import { checkOtherProjects } from "./other-projects.ts";
-import { hasFiles, type Probe, probe } from "./paths.ts";
+import { hasFiles, type Probe, probe, probeVolume } from "./paths.ts";
 import { locateBackups, readRecords } from "./record.ts";
 import { checkCopiedInputs, checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkWrittenSecrets } from "./sent-files.ts";
@@ -81,7 +81,7 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
   for (const pair of pairs) {
     const { name, ofDocker, ofKeelson } = pair;
     const from = await probe(site.docker, ofDocker);
-    const to = await probe(THIS_MACHINE, ofKeelson);
+    const to = await probeVolume(ofKeelson);
     const isMounted = docker.containers.some((one) => one.isRunning && one.mounts.some((m) => m.source === ofDocker));
     const isUsedInPlace = site.address === undefined ? from.path === to.path : isOnlyRead(pair, docker.containers);
     // Docker creates a missing directory when it first starts a container.

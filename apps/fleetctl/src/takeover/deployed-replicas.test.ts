@@ -25,8 +25,8 @@ it("finds the data of a service without a unit where its definition says, and ig
     mountOf("shop_new", "/new"),
     mountOf("c3", "/named/inner"),
   ];
-  const exists = (path: string) => path === ofImage;
-  const cluster = { services: [], units: [], definitions: [{ name: "shop-db", options }], volumes, exists };
+  const isDirectory = (path: string) => path === ofImage;
+  const cluster = { services: [], units: [], definitions: [{ name: "shop-db", options }], volumes, isDirectory };
   const [replica] = listDeployedReplicas("shop", cluster, [containerOf("db", { mounts })]);
   expect(Object.fromEntries(replica?.mounts.map(({ target, path }) => [target, path]) ?? [])).toEqual({
     ...declared,

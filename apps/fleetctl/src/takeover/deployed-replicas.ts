@@ -18,8 +18,11 @@ interface Cluster {
   /** What a deploy of the project's files would send. */
   readonly definitions: readonly UnitFile[];
   readonly volumes: readonly { readonly path: string }[];
-  /** Looks at this machine's disk, because the cluster lists a new volume only after a while. */
-  readonly exists: (path: string) => boolean;
+  /**
+   * Looks at this machine's disk, because the cluster lists a new volume only after a while. A file in the place of an
+   * unnamed volume says that the data is in the named volume above it.
+   */
+  readonly isDirectory: (path: string) => boolean;
 }
 
 /** Docker gives a volume of the image its own directory even inside a named volume, where we keep its files. */
@@ -50,7 +53,7 @@ function listOwnMounts(cluster: Cluster, service: string, index: number, contain
   const ofImage = container.mounts.map(
     ({ target }) => ({ target, kind: "data", path: unnamedVolumePath(name, target) }) as const,
   );
-  return [...used, ...ofImage.filter((mount) => isStored(mount) || cluster.exists(mount.path))];
+  return [...used, ...ofImage.filter((mount) => isStored(mount) || cluster.isDirectory(mount.path))];
 }
 
 /** Returns a replica for each of Docker's containers. */

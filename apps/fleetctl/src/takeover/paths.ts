@@ -1,6 +1,7 @@
 // Looks at directories and files on either computer.
 import { randomUUID } from "node:crypto";
 import { posix } from "node:path";
+import { unnamedVolumeTarget } from "@keelson/unit";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 
 export interface Probe {
@@ -33,6 +34,12 @@ if [ -f "$1" ]; then sha256sum <"$1"; owners "$3" "$1"; exit; fi
 export async function probe(computer: Computer, given: string): Promise<Probe> {
   const [path = given, kind, mount] = (await computer.run(PROBE, [given])).split("\0");
   return { path, kind: kind as Probe["kind"], isMountPoint: mount === "1" };
+}
+
+/** Returns what this machine has in the place of a volume. rkt marks an unnamed volume that is not in use with a file. */
+export async function probeVolume(path: string): Promise<Probe> {
+  const found = await probe(THIS_MACHINE, path);
+  return found.kind === "file" && unnamedVolumeTarget(path) !== undefined ? { ...found, kind: "missing" } : found;
 }
 
 export const hasFiles = ({ kind }: Probe): boolean => kind === "file" || kind === "directory";

@@ -1,6 +1,6 @@
 // Decides what the way back copies to Docker, and refuses what would lose data or change access.
 // It changes no data, but creates a file for a moment to find out whether two servers share a directory.
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { posix } from "node:path";
 import { nameOf, nameVolume } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
@@ -19,7 +19,7 @@ import { checkOwnHostNames } from "./identity.ts";
 import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
-import { hasFiles, hasSameFiles, isSharedWith, probe } from "./paths.ts";
+import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSentFiles } from "./sent-files.ts";
 import { checkSettings } from "./settings.ts";
@@ -34,6 +34,8 @@ import {
 import { checkRunningServices, checkStoppedServices } from "./stopped-services.ts";
 import type { Copy } from "./transfer.ts";
 
+const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+
 /** @throws CommandError with all problems */
 export async function planReturn(situation: Return): Promise<Copy[]> {
   const { context, site, project, docker, services, earlier } = situation;
@@ -46,7 +48,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const starting = definitions.filter(({ name }) => activeNames.includes(name));
   checkStoppedServices(starting, services, situation.forgetData, findings);
   checkRunningServices(situation, findings);
-  const cluster = { services, units, definitions, volumes: stored, exists: existsSync };
+  const cluster = { services, units, definitions, volumes: stored, isDirectory };
   const replicas = listDeployedReplicas(project.name, cluster, docker.containers);
   const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);
   const running = docker.containers.find(({ isRunning }) => isRunning);
@@ -176,7 +178,7 @@ export async function planCopy(
   { name, ofDocker, ofKeelson }: Pair,
   findings: Findings,
 ): Promise<Copy | undefined> {
-  const from = await probe(THIS_MACHINE, ofKeelson);
+  const from = await probeVolume(ofKeelson);
   const to = await probe(site.docker, ofDocker);
   const isHere = site.address === undefined;
   const isGone = from.kind === "missing" || (from.kind === "empty directory" && hasFiles(to));
