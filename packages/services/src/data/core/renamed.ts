@@ -3,7 +3,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { isNameOfProject, nameInProject, parseReplicaUnit, replicaUnit } from "@keelson/service-records/schemas";
-import { unnamedVolumeTarget } from "@keelson/unit";
+import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import type { Proposal } from "../../core/proposal.ts";
 import { listUnnamedTargets, listVolumes, NAMED, type StoredVolume } from "./volumes.ts";
 
@@ -17,11 +17,17 @@ function isPresent(view: ServiceView, service: string): boolean {
   return record !== undefined && record.phase !== "destroying";
 }
 
-/** Returns the mount points at which a service gets such a volume. */
+/** Returns the mount points at which a service gets such a volume, or would have got one from a takeover. */
 function listOwnTargets(proposal: Proposal): string[] {
   const volumes = listVolumes(proposal.options, replicaUnit(proposal.name, 1));
   const own = volumes.filter(({ path }) => isNamedAfter(proposal.runtime.project, proposal.name, path));
-  return [...own.flatMap(({ target }) => target ?? []), ...listUnnamedTargets(proposal)];
+  // Docker gives a volume of the image its own directory even inside a named volume.
+  const ofImage = proposal.imageConfig?.volumes.filter((path) => !volumes.some(({ target }) => target === path)) ?? [];
+  return [
+    ...own.flatMap(({ target }) => target ?? []),
+    ...listUnnamedTargets(proposal),
+    ...ofImage.filter((path) => !isScratchPath(path)),
+  ];
 }
 
 /**
