@@ -35,11 +35,9 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
   });
   for (const { path } of listStoredVolumes(view, name)) {
     const target = unnamedVolumeTarget(path) ?? "";
-    if (
-      imageConfig?.volumes.includes(target) &&
-      !targets.includes(target) &&
-      !first.some((one) => one.target === target)
-    )
+    const above = first.filter((one) => one.target !== undefined && isWithin(target, one.target));
+    const isCovered = above.length > 0 && above.every((one) => one.target !== target);
+    if (isCovered && imageConfig?.volumes.includes(target) && !targets.includes(target))
       notes.push(`the data at ${target} is in ${path}, not in the named volume above it`);
   }
   return [...notes, ...describeMachinePaths(view, proposal)];
