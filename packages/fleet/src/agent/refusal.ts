@@ -10,6 +10,9 @@ const MESSAGES_MAX = 3;
 /** A line of the system's or a user's systemd in journald's short format. */
 const SYSTEMD_LINE = /^.{15} \S+ systemd\[\d+\]: (?<message>.+)$/;
 
+/** systemd does not start such a unit when the disk arrives, so the agent tries again. */
+export const NOT_MOUNTED = "a file system that it needs is not mounted (see: systemctl --failed)";
+
 /** Reports whether an error of a unit manager is about the unit, so that only a change of the unit or its machine helps. */
 export function isRefusal(error: unknown): boolean {
   return !(error instanceof UnitManagerUnavailableError || error instanceof UnitNotLoadedError);
@@ -38,6 +41,7 @@ export async function explainResult(
     const required = unitsIn(unit, ["Requires", "BindsTo", "Requisite"]);
     const statuses = await Promise.all(required.map((name) => manager.status(name).catch(() => undefined)));
     const names = required.filter((_, i) => statuses[i]?.activeState !== "active");
+    if (names.length === 0 && unitsIn(unit, ["RequiresMountsFor"]).length > 0) return NOT_MOUNTED;
     return shorten(`a unit that it requires did not start: ${names.join(" ")}`);
   }
   const messages = await systemdMessages(manager, unit.name);
