@@ -164,9 +164,14 @@ function checkVolumes(
   for (const { name, path, machine } of [...ofServices, ...onlyElsewhere])
     if (machine !== site.machine.name)
       findings.refuse(`${name} is on ${machine}. Bring it here first: fleetctl move SERVICE ${site.machine.name}`);
-    else if (!hasPlace(path) && !isUsedInPlace(path) && !unused.some((one) => one.path === path))
+    else if (
+      !hasPlace(path) &&
+      !isUsedInPlace(path) &&
+      !unused.some((one) => one.path === path) &&
+      !forgetData.includes(name)
+    )
       findings.refuse(
-        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, delete it with fleetctl volume rm`,
+        `Docker has no place for ${name}. Run docker compose create with the current file first. If that file no longer uses it, leave it where it is with --forget-data ${quoteShellWord(name)}`,
       );
   for (const unit of shared.flatMap(({ usedBy }) => usedBy))
     if (!services.some(({ name }) => unit.startsWith(`${name}@`)))
