@@ -180,7 +180,7 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
   const ofShared = shared.map((path) => `${path} is not backed up, because it counts as shared storage`);
   if (local.length === 0 && !hasUnnamed) return settings.backup === false ? [] : ofShared;
   const skipped = local.filter(
-    (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.includes(path)),
+    (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.some((one) => isWithin(one, path))),
   );
   const notes = skipped.map(
     (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,

@@ -200,8 +200,9 @@ function isOnlyRead(view: ServiceView, volume: VolumeRecord, users: readonly str
   return users.length === 0 ? volume.isOnlyRead === true : users.every(reads);
 }
 
+/** A directory that is backed up by default must not lose its backups when it becomes a part of another volume. */
 function hasStateDirectory({ fleet }: ServiceView, unit: string, path: string): boolean {
-  return listStatePaths(fleet.unit(unit)?.options ?? [], unit).includes(path);
+  return listStatePaths(fleet.unit(unit)?.options ?? [], unit).some((one) => isWithin(one, path));
 }
 
 /** Deletes the operations that have ended, once their clients have had time to read the result. */
