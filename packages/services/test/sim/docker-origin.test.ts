@@ -4,6 +4,7 @@ import { defineService } from "../../src/testing/sim-operator.ts";
 import { SimShop } from "../../src/testing/sim-shop.ts";
 
 const USERS = "/srv/shop/htpasswd";
+const SITE = "/srv/shop/site";
 const COMMANDS = [
   `/usr/lib/rkt/rt-create existing ${USERS}`,
   // In this order, the simulated container does not write to it.
@@ -44,4 +45,39 @@ it("recovers that file after the loss of the cluster, and still knows where it c
   expect(listReplaced()).toContain(USERS);
   expect(await shop.operator.listRunning("app")).toEqual(["v1"]);
   expect(await shop.operator.call("getOrigin", {}, "shop")).toEqual({ origin });
+});
+
+/** Deploys a service that writes to `./site/uploads`, and also mounts the directory above it. */
+async function startNested(above: { readonly isFromDocker: boolean; readonly isReadOnly: boolean }) {
+  const shop = await SimShop.start();
+  onTestFinished(() => shop[Symbol.asyncDispose]());
+  const app = defineService({ name: "app", version: 1, replicas: 1, minReadyMs: 0, mounts: { "/data": "shop_db" } });
+  const commands = [
+    `/usr/lib/rkt/rt-create existing ${SITE}/uploads`,
+    ...(above.isFromDocker ? [`/usr/lib/rkt/rt-create existing ${SITE}`] : []),
+    `/rt-prepare --mount=volume=up,target=/uploads --volume=up,kind=host,source=${SITE}/uploads`,
+    `/rt-prepare --mount=volume=site,target=/www --volume=site,kind=host,source=${SITE},readOnly=${above.isReadOnly}`,
+  ];
+  const options = [...app.options, ...commands.map((value) => ({ section: "Service", name: "ExecStartPre", value }))];
+  await shop.operator.call("deploy", { services: [{ ...app, options }] });
+  await shop.settle();
+  shop.sim.disks.directories.set(`${shop.sim.volume("shop_db").machineId} ${SITE}`, 1);
+  await shop.operator.call("runBackup", { volumes: ["shop"] });
+  await shop.settle();
+  return shop;
+}
+
+it.for(["shop", "shop-app"])(
+  "restores a read-only directory with a part that %s writes only by force",
+  async (volume) => {
+    const shop = await startNested({ isFromDocker: true, isReadOnly: true });
+    await expect(shop.restore({ volume })).rejects.toThrow(`${SITE} can only be restored as a whole`);
+    await shop.restore({ volume, isForced: true });
+    expect(shop.sim.volume("site").replaced).toBeDefined();
+  },
+);
+
+it("backs up a directory of the host that contains a path from Docker", async () => {
+  const shop = await startNested({ isFromDocker: false, isReadOnly: false });
+  expect(shop.sim.volume("site").backups).not.toEqual([]);
 });

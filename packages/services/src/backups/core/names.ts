@@ -25,9 +25,13 @@ export function matchVolumes(situation: Situation, given: string): VolumeRecord[
   );
 }
 
+/** Reports whether a name means a unit, as its own or that of its service does. */
+export const isCalled = (unit: string, given: string): boolean =>
+  [unit, formatUnit(unit), parseReplicaUnit(unit)?.service].includes(given);
+
 /** Returns the volumes of a service, a replica or a unit. */
 export function matchUsers(situation: Situation, given: string): VolumeRecord[] {
-  const isMeant = (unit: string) => [unit, formatUnit(unit), parseReplicaUnit(unit)?.service].includes(given);
+  const isMeant = (unit: string) => isCalled(unit, given);
   return listKnownVolumes(situation).filter((volume) => listUsers(situation.view, volume).some(isMeant));
 }
 

@@ -11,11 +11,13 @@ import { chooseTarget, findHeir, isGone, isOnline } from "./machines.ts";
 import {
   findVolumes,
   findVolumesOrProject,
+  isCalled,
   listKnownVolumes,
   matchUsers,
   matchVolumes,
   requireUnambiguous,
 } from "./names.ts";
+import { requireWholeVolumes } from "./nested.ts";
 import { findCopy, identifyCopy } from "./old-copies.ts";
 import { planOperation } from "./plan.ts";
 import { findSchedule, groupForBackup } from "./policy.ts";
@@ -151,6 +153,7 @@ export function orderRestore(
     (volume) => isNamed || isMoving(volume) || !isLeftAlone(view, volume),
   );
   if (selected.length === 0) throw refuseOnlyRead(name);
+  if (!isNamed && !request.isForced) requireWholeVolumes(view, name, selected, (unit) => isCalled(unit, name));
   const [volumes, named] = [addLogs(view, selected), addLogs(view, findVolumes(situation, name))];
   const intact = volumes.find(
     (one) => !named.some(({ path }) => path === one.path) && !one.isLost && isOnline(view, one.machineId),

@@ -10,7 +10,8 @@ import { isHolding, listHeld } from "../../backups/core/holds.ts";
 import { addLogs, findRestoredSet } from "../../backups/core/log-volumes.ts";
 import { chooseTarget, isGone, isOnline } from "../../backups/core/machines.ts";
 import { toChoice } from "../../backups/core/moments.ts";
-import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
+import { isCalled, matchUsers, matchVolumes } from "../../backups/core/names.ts";
+import { requireWholeVolumes } from "../../backups/core/nested.ts";
 import { enqueue, isLeftAlone, orderBackups, refuseOnlyRead, type UserOrder } from "../../backups/core/orders.ts";
 import { choosePoint, chooseTime, findPoint, listSavedProjects, type RestorePoint } from "../../backups/core/points.ts";
 import { requireWantedTime } from "../../backups/core/shortfall.ts";
@@ -104,6 +105,12 @@ export function draftRestore(situation: Situation, project: string, request: Req
   const choices = listChoices(view, point).filter(isRestored);
   if (choices.length === 0) throw refuseOnlyRead(project);
   const services = listAllServices(view, project, point.name);
+  const volumes = readVolumes(
+    view,
+    choices.map(({ volume }) => volume),
+  );
+  if (!request.isForced)
+    requireWholeVolumes(view, project, volumes, (unit) => services.some((one) => isCalled(unit, one)));
   requireWantedTime(situation, choices, { atMs });
   const last = view.get("restore", project);
   // The answer to a recovery's question is a part of that recovery, whose secrets return with the data.
