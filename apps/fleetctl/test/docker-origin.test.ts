@@ -1,3 +1,4 @@
+// What a deploy says about its own copy of a file that came from Docker.
 import { writeFile } from "node:fs/promises";
 import type { Project } from "@keelson/compose";
 import type { ServiceEntity } from "@keelson/services/client";
@@ -5,11 +6,11 @@ import type { Definition } from "@keelson/services/definition";
 import { tempDir } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { expect, it, vi } from "vitest";
-import type { Context } from "../io.ts";
-import { digestFiles } from "./digest.ts";
-import { readOrigin, rememberChanges } from "./origin.ts";
+import { digestFiles } from "../src/deploy/digest.ts";
+import { readOrigin, rememberChanges } from "../src/deploy/origin.ts";
+import type { Context } from "../src/io.ts";
 
-vi.mock("./machine-paths.ts", () => ({ findThisMachine: async () => ({ name: "m1" }) }));
+vi.mock("../src/deploy/machine-paths.ts", () => ({ findThisMachine: async () => ({ name: "m1" }) }));
 
 /** Takes a project with the file `./users` over. The function that it returns deploys on m1, and returns the warning. */
 async function takeOver(directory: string, machine: string) {
