@@ -222,6 +222,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inSite("docker compose up -d", "m2");
     expect(await eventually(READ_SITE, "m2")).toBe("new\n".repeat(3));
     expect(await inSite("cat /srv/disk/page", "m2")).toBe("new\n");
+    expect(await inSite("ls /srv/private/site")).toContain("page");
   });
 
   it("goes back with neither a revoked secret nor an image that was rolled back, and loses no old file", async () => {

@@ -95,7 +95,7 @@ export class Takeover {
     const site = await openSite(parts, local, flags.address);
     if (earlier?.phase === "undoing") {
       await destroyServices(context, earlier.services);
-      await finishReturn(context, site, project, { ...earlier, copies: earlier.copies.map(reverse) });
+      await finishReturn(context, site, project, { ...earlier, copies: earlier.copies.map(reverse) }, { isUndo: true });
       throw new CommandError(`an earlier takeover had failed, and ${name} runs on Docker again. Repeat the command`);
     }
     const docker = await readDockerProject(site);
@@ -289,7 +289,7 @@ export class Takeover {
       await transfer.discard();
       const returning = { ...record, copies: record.copies.map(reverse) };
       if (mayHaveRun) await handBack(context, site, project, returning, { isUndo: true });
-      else await finishReturn(context, site, project, returning);
+      else await finishReturn(context, site, project, returning, { isUndo: true });
     } catch (error) {
       io.err(
         "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, correct the problem below, and run fleetctl destroy --to-docker. To give it up, run fleetctl destroy and docker compose up -d --force-recreate",

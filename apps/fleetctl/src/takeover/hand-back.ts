@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { formatSize } from "@keelson/cli";
 import type { Project } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
-import { isWithin } from "@keelson/volumes/copy";
+import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
 import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
@@ -62,16 +62,28 @@ export async function handBack(
   await transfer.complete(io.signal);
   const kept = isUndo ? "The files that the services have replaced are" : "Docker's older data is";
   for (const path of await transfer.install()) io.out(`${kept} kept in ${path}\n`);
-  await finishReturn(context, site, project, record);
+  await finishReturn(context, site, project, record, { isUndo });
 }
 
 /** Ends a takeover once Docker has the current data. It can be repeated. @throws CommandError */
-export async function finishReturn(context: Context, site: Site, project: Project, record: TakeoverRecord) {
+export async function finishReturn(
+  context: Context,
+  site: Site,
+  project: Project,
+  record: TakeoverRecord,
+  { isUndo }: HandBackOptions,
+) {
   const { io, services } = context;
   await saveRecord(site.project, { ...record, phase: "returned" });
   const { containers } = await readDockerProject(site);
   await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
-  const outdated = record.copies.filter(({ from }) => !overlap(from, posix.resolve(project.directory)));
+  // Other programs may use a path of the host by now, unless a takeover that has failed has only just created it.
+  const isOurs = ({ from, link = from }: Copy) => isUndo || isWithin(link, posix.dirname(VOLUME_DIRECTORY));
+  const outdated = record.copies.filter(
+    (copy) => isOurs(copy) && !overlap(copy.from, posix.resolve(project.directory)),
+  );
+  for (const { from } of record.copies.filter((copy) => !outdated.includes(copy)))
+    io.out(`${from} stays on this machine, but no longer gets the application's changes\n`);
   for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
   await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error;

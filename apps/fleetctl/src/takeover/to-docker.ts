@@ -40,7 +40,7 @@ export async function returnToDocker(
       `the cluster has no services of ${project.name}. If its data is newer than Docker's, deploy it again first`,
     );
   if (before?.phase === "returned" && !isDeployed)
-    await finishReturn(context, site, project, { ...before, containers });
+    await finishReturn(context, site, project, { ...before, containers }, { isUndo: false });
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
