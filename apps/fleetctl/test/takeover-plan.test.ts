@@ -664,9 +664,9 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
 
     it("refuses to replace a directory that has not come from Docker, unless it has the same files", async () => {
       const pair = { name: `${root}/uploads`, ofDocker: `${root}/uploads`, ofKeelson: `${root}/copy` };
-      const listProblems = async (takenOver: readonly string[]) => {
+      const listProblems = async (copied: readonly string[]) => {
         const findings = new Findings();
-        await checkOwnFiles({ ...describeSituation({}, []), takenOver }, pair, findings);
+        await checkOwnFiles({ ...describeSituation({}, []), copied }, pair, findings);
         return findings.problems;
       };
       await write("copy/photo", "data");

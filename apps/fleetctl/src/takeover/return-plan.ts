@@ -65,7 +65,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkReturningPorts(situation, docker.containers, units, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
-    if (site.address !== undefined && isOnlyRead(pair, docker.containers)) continue;
+    if (site.address !== undefined && staysApart(situation, pair)) continue;
     const copy = await planCopy(situation, pair, findings);
     if (copy === undefined) continue;
     copies.set(copy.from, copy);
@@ -106,18 +106,24 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   return planned;
 }
 
-/** A directory that was added after the takeover has gone its own way on each side, so either may have newer files. */
+const keepApart = (name: string): string => `${name}:apart`;
+
+/** Reports whether each of two servers keeps its own files for a pair. */
+const staysApart = ({ docker, forgetData }: Return, pair: Pair): boolean =>
+  isOnlyRead(pair, docker.containers) || forgetData.includes(keepApart(pair.name));
+
+/** A directory that the takeover has not copied has gone its own way on each side, so either may have newer files. */
 export async function checkOwnFiles(
-  { site, takenOver, forgetData }: Pick<Return, "site" | "takenOver" | "forgetData">,
+  { site, copied, forgetData }: Pick<Return, "site" | "copied" | "forgetData">,
   { name, ofDocker, ofKeelson }: Pair,
   findings: Findings,
 ): Promise<void> {
   const isVolume = !name.startsWith("/");
-  if (isVolume || takenOver.some((path) => isWithin(ofKeelson, path)) || forgetData.includes(name)) return;
+  if (isVolume || copied.some((path) => isWithin(ofKeelson, path)) || forgetData.includes(name)) return;
   if (!hasFiles(await probe(site.docker, ofDocker))) return;
   if (await hasSameFiles(site.docker, ofDocker, ofKeelson, { isBulk: true })) return;
   findings.refuse(
-    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
+    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))}. Otherwise copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
   );
 }
 

@@ -37,6 +37,8 @@ export interface Return extends Omit<Comparison, "replicas"> {
   readonly services: readonly ServiceEntity[];
   /** The copies of an interrupted attempt. The units that say where the data belongs may be gone by now. */
   readonly earlier: readonly Copy[];
-  /** The volumes that the takeover has filled. */
+  /** The volumes of the takeover, including those that it has found in place. */
   readonly takenOver: readonly string[];
+  /** Those of them that it has filled with Docker's data. */
+  readonly copied: readonly string[];
 }

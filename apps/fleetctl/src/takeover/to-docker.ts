@@ -44,7 +44,20 @@ export async function returnToDocker(
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
-    const situation = { context, options, site, project, active, docker, services, earlier, takenOver, forgetData };
+    const copied = isRepeated ? [] : (before?.copies ?? []).map(({ to, link }) => link ?? to);
+    const situation = {
+      context,
+      options,
+      site,
+      project,
+      active,
+      docker,
+      services,
+      earlier,
+      takenOver,
+      copied,
+      forgetData,
+    };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
