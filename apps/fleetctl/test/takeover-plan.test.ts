@@ -6,7 +6,7 @@ import { tempDir } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { checkHostNetwork, checkReturningGuards } from "../src/takeover/access.ts";
-import { Computer } from "../src/takeover/computer.ts";
+import { Computer, THIS_MACHINE } from "../src/takeover/computer.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
 import { listClosedPorts, listRetargetedPorts } from "../src/takeover/file-ports.ts";
 import { Findings } from "../src/takeover/findings.ts";
@@ -660,6 +660,14 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       expect(await planFrom("uploads")).toBeUndefined();
       expect(await planFrom("other")).toMatchObject({ from: `${root}/other` });
       expect(await readdir(`${root}/uploads`)).toEqual(["photo"]);
+    });
+
+    it("refuses a volume that is a mount point, before the services are destroyed", async () => {
+      vi.spyOn(THIS_MACHINE, "run").mockResolvedValueOnce("/var/lib/rkt/volumes/shop_db\0directory\u00001\0");
+      const pair = { name: "shop_db", ofDocker: `${root}/docker/db`, ofKeelson: "/var/lib/rkt/volumes/shop_db" };
+      const findings = new Findings();
+      await planCopy(describeSituation({}, []), pair, findings);
+      expect(findings.problems).toEqual([expect.stringContaining("shop_db is a mount point")]);
     });
 
     it("refuses to replace a directory that has not come from Docker, unless it has the same files", async () => {

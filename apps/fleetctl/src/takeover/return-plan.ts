@@ -207,6 +207,10 @@ export async function planCopy(
   if (from.kind === "missing" || from.kind === "other") return undefined;
   if (to.isMountPoint)
     findings.refuse(`${to.path} is a mount point, and cannot be replaced. Use a directory inside it`);
+  if (from.isMountPoint && !isOfHost)
+    findings.refuse(
+      `${from.path} is a mount point, and cannot be set aside afterwards. Stop its service, mount that disk elsewhere, and make ${ofKeelson} a link to a directory on it that has the files`,
+    );
   const link = from.path === ofKeelson ? undefined : ofKeelson;
   return { name, from: from.path, to: to.path, isFile: from.kind === "file", link };
 }
