@@ -81,3 +81,10 @@ it("backs up a directory of the host that contains a path from Docker", async ()
   const shop = await startNested({ isFromDocker: false, isReadOnly: false });
   expect(shop.sim.volume("site").backups).not.toEqual([]);
 });
+
+it("restores the directory with the project's Compose file only by force", async () => {
+  const shop = await startNested({ isFromDocker: true, isReadOnly: false });
+  await shop.operator.call("planRestore", { volume: "shop" });
+  await shop.operator.call("setOrigin", { origin: { paths: [{ source: ".", path: SITE }], keepsPorts: true } }, "shop");
+  await expect(shop.restore({ volume: "shop" })).rejects.toThrow("such as compose.yaml and .env");
+});

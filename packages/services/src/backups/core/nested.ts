@@ -1,31 +1,44 @@
-// A directory inside another volume is a part of that volume, and can only be restored together with the rest of it.
+// A directory of the user can hold more than the data of one service, but it can only be restored as a whole.
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type VolumeRecord } from "@keelson/service-records/schemas";
-import { isManaged } from "../../data/core/volumes.ts";
+import { isManaged, isWithin } from "../../data/core/volumes.ts";
 import { isOnline } from "./machines.ts";
 import { formatName } from "./usage.ts";
 
+/** The source of a mount that contains the Compose file, such as `.` or `./..`. */
+const OF_PROJECT = /^\.(?:\/\.\.)*$/;
+
+/** Returns what else the restore of a volume would set back, if anything. */
+function describeRest(view: ServiceView, volume: VolumeRecord, isMeant: (unit: string) => boolean): string | undefined {
+  const { path, writers = [], isStateDirectory } = volume;
+  const fromDocker = [...view.all("origin").values()].flatMap(({ paths }) => paths);
+  const inPlace = fromDocker.filter((one) => !isManaged(one.path) && isWithin(one.path, path));
+  if (inPlace.some(({ source }) => OF_PROJECT.test(source)))
+    return "the project's own files, such as compose.yaml and .env, from which the next deploy takes its ports and passwords";
+  const isOfUser = !isManaged(path) || isStateDirectory === true;
+  const written = writers.filter(({ unit }) => isMeant(unit)).flatMap(({ layout }) => layout.volumes);
+  if (isOfUser && writers.length > 0 && !written.some((one) => one.path === path))
+    return "files that are only read here, such as lists of users, or that other services have written";
+  return undefined;
+}
+
 /**
- * Refuses the restore of a service or a project that writes to only a part of a directory of the user. The rest may be
- * a list of passwords, or the data of another project.
+ * Refuses the restore of a service or a project if that would set back more than its data.
  * @param isMeant recognizes the units of that service or project
  * @throws ServiceError
  */
 export function requireWholeVolumes(
   view: ServiceView,
-  name: string,
   volumes: readonly VolumeRecord[],
   isMeant: (unit: string) => boolean,
 ): void {
   for (const volume of volumes) {
-    const { path, writers = [], isStateDirectory, isLost, isRemoved, machineId } = volume;
-    const isOfUser = !isManaged(path) || isStateDirectory === true;
-    const isIntact = !isLost && !isRemoved && isOnline(view, machineId);
-    const written = writers.filter(({ unit }) => isMeant(unit)).flatMap(({ layout }) => layout.volumes);
-    if (!isOfUser || !isIntact || writers.length === 0 || written.some((one) => one.path === path)) continue;
-    throw new ServiceError(
-      `${formatName(volume)} can only be restored as a whole, but ${name} does not write to all of it. Its other files, such as lists of users or the data of other services, would be set back too. Save the ones that you need, and then add --force`,
-    );
+    const isIntact = !volume.isLost && !volume.isRemoved && isOnline(view, volume.machineId);
+    const rest = isIntact ? describeRest(view, volume, isMeant) : undefined;
+    if (rest !== undefined)
+      throw new ServiceError(
+        `${formatName(volume)} can only be restored as a whole, which would also set back ${rest}. Copy those to another place, and add --force. Afterwards, enter the directory again with cd, and put them back`,
+      );
   }
 }

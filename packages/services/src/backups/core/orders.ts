@@ -153,7 +153,7 @@ export function orderRestore(
     (volume) => isNamed || isMoving(volume) || !isLeftAlone(view, volume),
   );
   if (selected.length === 0) throw refuseOnlyRead(name);
-  if (!isNamed && !request.isForced) requireWholeVolumes(view, name, selected, (unit) => isCalled(unit, name));
+  if (!isNamed && !request.isForced) requireWholeVolumes(view, selected, (unit) => isCalled(unit, name));
   const [volumes, named] = [addLogs(view, selected), addLogs(view, findVolumes(situation, name))];
   const intact = volumes.find(
     (one) => !named.some(({ path }) => path === one.path) && !one.isLost && isOnline(view, one.machineId),

@@ -109,8 +109,7 @@ export function draftRestore(situation: Situation, project: string, request: Req
     view,
     choices.map(({ volume }) => volume),
   );
-  if (!request.isForced)
-    requireWholeVolumes(view, project, volumes, (unit) => services.some((one) => isCalled(unit, one)));
+  if (!request.isForced) requireWholeVolumes(view, volumes, (unit) => services.some((one) => isCalled(unit, one)));
   requireWantedTime(situation, choices, { atMs });
   const last = view.get("restore", project);
   // The answer to a recovery's question is a part of that recovery, whose secrets return with the data.
