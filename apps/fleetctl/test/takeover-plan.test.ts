@@ -7,6 +7,7 @@ import { assert } from "@keelson/types";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { checkHostNetwork, checkReturningGuards } from "../src/takeover/access.ts";
 import { Computer, THIS_MACHINE } from "../src/takeover/computer.ts";
+import { listTargets } from "../src/takeover/deployed-layers.ts";
 import { checkProjectFiles } from "../src/takeover/deployed-settings.ts";
 import { listClosedPorts, listRetargetedPorts } from "../src/takeover/file-ports.ts";
 import { Findings } from "../src/takeover/findings.ts";
@@ -248,6 +249,15 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       const findings = new Findings();
       await checkLooseFiles(describeSituation({ isRunning: false }, []), findings, judged);
       expect(findings.problems).toEqual([expect.stringContaining("lost: /dump.rdb. ")]);
+    });
+
+    it("does not take a directory that is named like a secret for a mount", async () => {
+      const secrets = "secrets: {config: {file: ./site.conf}}";
+      await write(
+        "compose.yaml",
+        `name: shop\nservices: {web: {image: web, secrets: [config], volumes: [/a]}}\n${secrets}`,
+      );
+      expect(listTargets(describeSituation({}, []), "shop-web")).toEqual(["/a", "/run/secrets/config"]);
     });
 
     it("finds the files of a service without replicas, including empty and old ones", async () => {

@@ -6,19 +6,18 @@ import { quoteShellWord } from "@keelson/types";
 import type { Findings } from "./findings.ts";
 import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
 import type { OtherMount } from "./matching.ts";
+import { listSecretsAndConfigs } from "./read-files.ts";
 import { isOfSystem } from "./same-files.ts";
 import type { Return } from "./situation.ts";
 
 /** Returns the paths at which a service gets volumes, secrets and configs. */
-function listTargets({ project, docker }: Return, name: string): string[] {
+export function listTargets({ project, docker }: Pick<Return, "project" | "docker">, name: string): string[] {
   const isOwn = (key: string) => serviceName(project.name, nameOf(key)) === name;
-  const [, service] = project.services.entries().find(([key]) => isOwn(key)) ?? [];
-  const items = ["volumes", "secrets", "configs"].flatMap((key) => service?.peek(key)?.items ?? []);
+  const [key = "", service] = project.services.entries().find(([one]) => isOwn(one)) ?? [];
+  const volumes = (service?.peek("volumes")?.items ?? []).flatMap((item) => item.peek("target")?.text ?? []);
   const mounts = docker.containers.filter((one) => isOwn(one.service)).flatMap((one) => one.mounts);
-  const declared = items
-    .map((item) => (item.peek("target") ?? item.peek("source"))?.text)
-    .filter((path) => path !== undefined);
-  return [...declared.map((path) => posix.join("/", path)), ...mounts.map(({ target }) => target)];
+  const others = [...listSecretsAndConfigs(project, key), ...mounts].map(({ target }) => target);
+  return [...volumes.map((path) => posix.join("/", path)), ...others];
 }
 
 /** Destroying a service deletes what its containers have changed outside of their volumes, even if it is stopped. */
