@@ -251,6 +251,17 @@ describe.skipIf(process.platform !== "linux")("the plan of a takeover", () => {
       expect(findings.problems).toEqual([expect.stringContaining("lost: /dump.rdb. ")]);
     });
 
+    it("finds a file that had only got a new owner, and that the container has written when it stopped", async () => {
+      for (const path of ["upper/saved", "upper/owned"]) await write(path, "data");
+      rootMount = `1 0 0:1 / / rw - overlay overlay rw,lowerdir=${root}/image,upperdir=${root}/upper`;
+      changes = "C /saved\nC /owned\n";
+      const judged = await checkLooseFiles(describeSituation({ pid: process.pid }, []), new Findings());
+      await utimes(`${root}/upper/saved`, 1, 1);
+      const findings = new Findings();
+      await checkLooseFiles(describeSituation({ isRunning: false }, []), findings, judged);
+      expect(findings.problems).toEqual([expect.stringContaining("lost: /saved. ")]);
+    });
+
     it("does not take a directory that is named like a secret for a mount", async () => {
       const secrets = "secrets: {config: {file: ./site.conf}}";
       await write(

@@ -88,11 +88,15 @@ async function describeFiles(docker: Computer, root: string, paths: readonly str
   }));
 }
 
+/** Returns the line of a running container's root in its table of mounts. */
+const readRootMount = (docker: Computer, pid: number): Promise<string> =>
+  docker.run(`awk '$5 == "/"' "/proc/$1/mountinfo" 2>/dev/null || :`, [String(pid)]);
+
 /** Returns some files of a running container's image. It finds them only if the container's root is an overlay. */
 async function readImageTimes(docker: Computer, pid: number, paths: readonly string[]): Promise<Times> {
   const times = new Map<string, number>();
   if (paths.length === 0) return times;
-  const mount = await docker.run(`awk '$5 == "/"' "/proc/$1/mountinfo" 2>/dev/null || :`, [String(pid)]);
+  const mount = await readRootMount(docker, pid);
   const layers = Array.from(mount.matchAll(/,lowerdir\+?=([^,\s]+)/g), ([, list = ""]) => list.split(":")).flat();
   // The topmost layer comes first.
   for (const layer of layers)
@@ -111,9 +115,30 @@ async function findHarmless(docker: Computer, pid: number, paths: readonly strin
   return new Set(harmless.map(({ path }) => path));
 }
 
-/** Returns the lines of `docker diff`. */
-export async function readChanges(docker: Computer, { id }: DockerContainer): Promise<Set<string>> {
-  return new Set((await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm));
+/** What a container had changed at one time. */
+export interface Changes {
+  /** The lines of `docker diff`. */
+  readonly lines: ReadonlySet<string>;
+  /** Its writable layer, which outlasts its process, and the files of the image in there. */
+  readonly layer: string | undefined;
+  readonly times: Times;
+}
+
+/** @param earlier knows the layer of a container that has stopped since */
+export async function readChanges(docker: Computer, { id, pid }: DockerContainer, earlier?: Changes): Promise<Changes> {
+  const lines = new Set((await docker.run(`${DOCKER} diff "$1"`, [id])).match(/^[ACD] .*/gm));
+  const layer = pid === undefined ? earlier?.layer : /,upperdir=([^,\s]+)/.exec(await readRootMount(docker, pid))?.[1];
+  const changed = [...lines].filter((line) => line.startsWith("C ")).map((line) => line.slice(2));
+  const found = layer === undefined ? [] : await describeFiles(docker, layer, changed);
+  const files = found.filter(({ isFileOrLink }) => isFileOrLink);
+  return { lines, layer, times: new Map(files.map(({ path, seconds }) => [path, seconds])) };
+}
+
+/** Returns the lines that are new, and those of files that have been written since, even if they only had a new owner before. */
+export function selectNewLines({ lines, times }: Changes, earlier: Changes | undefined): Set<string> {
+  const isKnown = (line: string) =>
+    earlier?.lines.has(line) === true && earlier.times.get(line.slice(2)) === times.get(line.slice(2));
+  return new Set(lines.values().filter((line) => !isKnown(line)));
 }
 
 /**

@@ -9,7 +9,7 @@ import { Findings } from "./findings.ts";
 import { checkHostPaths } from "./host-paths.ts";
 import { checkDockerHostNames, checkGateways } from "./identity.ts";
 import { restartsAlways } from "./inventory.ts";
-import { explainLooseFiles, listLooseFiles, readChanges } from "./loose-files.ts";
+import { type Changes, explainLooseFiles, listLooseFiles, readChanges, selectNewLines } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkDockerAddresses } from "./named-addresses.ts";
 import { checkSettings } from "./settings.ts";
@@ -93,22 +93,23 @@ function checkContainers({ project, docker, replicas }: Situation, findings: Fin
 }
 
 /**
- * Returns the lines of `docker diff` that it has judged, by container.
- * @param judged the result of an earlier call, whose lines it skips
+ * Returns the changes that it has judged, by container.
+ * @param judged the result of an earlier call, whose changes it skips
  */
 export async function checkLooseFiles(
   { site, docker, replicas, forgetData }: Situation,
   findings: Findings,
-  judged?: ReadonlyMap<string, ReadonlySet<string>>,
-): Promise<Map<string, Set<string>>> {
-  const changes = new Map<string, Set<string>>();
+  judged?: ReadonlyMap<string, Changes>,
+): Promise<Map<string, Changes>> {
+  const changes = new Map<string, Changes>();
   for (const { container, replica } of listSuccessions(replicas, docker.containers)) {
     const { id, name } = container;
-    const lines = await readChanges(site.docker, container);
-    changes.set(id, lines);
+    const earlier = judged?.get(id);
+    const current = await readChanges(site.docker, container, earlier);
+    changes.set(id, current);
     // Compose copies some secrets and configs into the container.
     const sent = replica.mounts.filter(({ kind }) => kind === "sent").map(({ target }) => target);
-    const files = await listLooseFiles(site.docker, container, lines.difference(judged?.get(id) ?? new Set()), sent);
+    const files = await listLooseFiles(site.docker, container, selectNewLines(current, earlier), sent);
     if (files.length === 0) continue;
     if (forgetData.includes(name)) findings.plan(`drop the changes that ${name} has made outside of its volumes`);
     else findings.refuse(explainLooseFiles(name, files, "docker cp"));
