@@ -30,13 +30,14 @@ export async function checkInlineFiles(comparison: Comparison, findings: Finding
   const { site, project, docker, replicas, forgetData } = comparison;
   for (const { container } of listSuccessions(replicas, docker.containers)) {
     const { id, name, service } = container;
-    if (forgetData.includes(name)) continue;
+    const consent = `${name}:secrets`;
+    if (forgetData.includes(consent)) continue;
     for (const [path, wanted] of listInlineFiles(project, service)) {
       const present = await site.docker.run(PRINT_FILE, [id, path]);
       // Some versions of Compose copy these files only when they start the container.
       if (present === wanted || (present === "" && !hasStarted(container))) continue;
       findings.refuse(
-        `${path} in ${name} differs from the files here. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, recreate the container with docker compose and --force-recreate. If the container has changed that file itself, add --forget-data ${quoteShellWord(name)}`,
+        `${path} in ${name} differs from the files here. Name the same files and --env-file, and set the same variables, as for Docker. If you want the change, recreate the container with docker compose and --force-recreate. If the container has changed that file itself, add --forget-data ${quoteShellWord(consent)}`,
       );
     }
   }
