@@ -8,6 +8,9 @@ import { describeNetworks, KEELSON } from "./sides.ts";
 import type { Comparison } from "./situation.ts";
 import { containerOf, mountOf, NETWORK } from "./testing.ts";
 
+const isLinux = process.platform === "linux";
+if (!isLinux) process.stderr.write("skipping the search of configuration files: it needs GNU find and grep\n");
+
 it.for<[string, string | undefined]>([
   ["TRUSTED_PROXIES=172.18.0.0/16", "172.18.0.0/16"],
   ["DATABASE_URL=postgres://app@172.18.0.1:5432/shop", "172.18.0.1"],
@@ -21,7 +24,7 @@ it.for<[string, string | undefined]>([
   expect(findOneSided(text, describeNetworks([NETWORK]), KEELSON)).toBe(range);
 });
 
-it.skipIf(process.platform !== "linux")("searches configuration files in both directions, but no logs", async () => {
+it.skipIf(!isLinux)("searches configuration files in both directions, but no logs", async () => {
   await using directory = await tempDir("addresses");
   const { path } = directory;
   await mkdir(`${path}/data`);
