@@ -5,7 +5,7 @@ import type { Answer, Operation, Unit } from "../core/agent/model.ts";
 import { isRunning } from "../core/agent/step.ts";
 import type { UnitHooks } from "./hooks.ts";
 import { LoadBatcher } from "./load-batcher.ts";
-import { explainError, explainResult, isRefusal, NOT_MOUNTED } from "./refusal.ts";
+import { explainError, explainResult, isRefusal } from "./refusal.ts";
 
 /** An operation that does not depend on the work on other units. */
 type OwnOperation = Exclude<Operation, { readonly do: "await" }>;
@@ -89,8 +89,9 @@ export class Operations {
         await this.#requireVolumes(name);
         const result = await manager.start(name, { signal });
         if (result !== "done") logger.warn("start job did not succeed", { unit: name, result });
-        const problem = await explainResult(manager, { name, raw: operation.raw }, result);
-        return problem === NOT_MOUNTED ? { type: "failed", problem } : { type: "started", result, problem };
+        const obstacle = await explainResult(manager, { name, raw: operation.raw }, result);
+        if (obstacle?.needsRetry) return { type: "failed", problem: obstacle.problem };
+        return { type: "started", result, problem: obstacle?.problem };
       }
       case "pause":
         await new Backoff({ clock, random, minMs: operation.maxMs, maxMs: operation.maxMs }).wait(signal);

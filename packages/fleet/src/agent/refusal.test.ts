@@ -3,7 +3,7 @@ import { SimClock } from "@keelson/testkit";
 import { type UnitManager, UnitManagerError, UnitManagerUnavailableError, type UnitStatus } from "@keelson/unit";
 import { describe, expect, it } from "vitest";
 import { FakeUnitManager } from "../testing/fake-unit-manager.ts";
-import { explainError, explainResult, isRefusal, NOT_MOUNTED } from "./refusal.ts";
+import { explainError, explainResult, isRefusal } from "./refusal.ts";
 
 const NAME = "web.service";
 const ERROR = new UnitManagerError("systemd refused StartUnit: Unit web.service has a bad unit file setting.");
@@ -61,12 +61,17 @@ it("names only the requirements that did not start", async () => {
   await manager.load(["cache@1.service", NAME].map((name) => ({ name, content: "[Service]\nExecStart=run\n" })));
   await manager.start("cache@1.service");
   const unit = { name: "web@1.service", raw: "[Unit]\nRequires=cache@%i.service db@%i.service\n" };
-  expect(await explainResult(manager, unit, "dependency")).toBe("a unit that it requires did not start: db@1.service");
+  expect(await explainResult(manager, unit, "dependency")).toEqual({
+    problem: "a unit that it requires did not start: db@1.service",
+  });
 });
 
 it("blames a file system if all the units that it names have started", async () => {
   const unit = { name: NAME, raw: "[Unit]\nRequiresMountsFor=/mnt/data\n" };
-  expect(await explainResult(managerWith({}), unit, "dependency")).toBe(NOT_MOUNTED);
+  expect(await explainResult(managerWith({}), unit, "dependency")).toEqual({
+    problem: expect.stringContaining("is not mounted"),
+    needsRetry: true,
+  });
 });
 
 it.each([
@@ -77,5 +82,6 @@ it.each([
   ["done", "inactive", undefined],
 ] as const)("a start job with the result %s that leaves the unit %s", async (result, activeState, want) => {
   const raw = "[Unit]\nRequires=db.service\nBindsTo=cache.service\n";
-  expect(await explainResult(managerWith({ activeState }), { name: NAME, raw }, result)).toBe(want);
+  const obstacle = await explainResult(managerWith({ activeState }), { name: NAME, raw }, result);
+  expect(obstacle?.problem).toBe(want);
 });

@@ -10,8 +10,12 @@ const MESSAGES_MAX = 3;
 /** A line of the system's or a user's systemd in journald's short format. */
 const SYSTEMD_LINE = /^.{15} \S+ systemd\[\d+\]: (?<message>.+)$/;
 
-/** systemd does not start such a unit when the disk arrives, so the agent tries again. */
-export const NOT_MOUNTED = "a file system that it needs is not mounted (see: systemctl --failed)";
+/** Why a start job has left a unit inactive. */
+export interface Obstacle {
+  readonly problem: string;
+  /** Whether the agent must try again, because systemd will not start the unit when the obstacle is gone. */
+  readonly needsRetry?: boolean;
+}
 
 /** Reports whether an error of a unit manager is about the unit, so that only a change of the unit or its machine helps. */
 export function isRefusal(error: unknown): boolean {
@@ -33,7 +37,7 @@ export async function explainResult(
   manager: UnitManager,
   unit: { readonly name: UnitName; readonly raw: string },
   result: JobResult,
-): Promise<string | undefined> {
+): Promise<Obstacle | undefined> {
   if (result === "done" || result === "skipped" || result === "canceled") return undefined;
   const status = await manager.status(unit.name).catch(() => undefined);
   if (status?.activeState !== "inactive") return undefined;
@@ -41,11 +45,12 @@ export async function explainResult(
     const required = unitsIn(unit, ["Requires", "BindsTo", "Requisite"]);
     const statuses = await Promise.all(required.map((name) => manager.status(name).catch(() => undefined)));
     const names = required.filter((_, i) => statuses[i]?.activeState !== "active");
-    if (names.length === 0 && unitsIn(unit, ["RequiresMountsFor"]).length > 0) return NOT_MOUNTED;
-    return shorten(`a unit that it requires did not start: ${names.join(" ")}`);
+    if (names.length === 0 && unitsIn(unit, ["RequiresMountsFor"]).length > 0)
+      return { problem: "a file system that it needs is not mounted (see: systemctl --failed)", needsRetry: true };
+    return { problem: shorten(`a unit that it requires did not start: ${names.join(" ")}`) };
   }
   const messages = await systemdMessages(manager, unit.name);
-  return shorten([`the start job ended with the result ${result}`, ...messages].join("; "));
+  return { problem: shorten([`the start job ended with the result ${result}`, ...messages].join("; ")) };
 }
 
 /** Returns the last distinct messages of systemd about a unit, oldest first. Its D-Bus errors do not name the setting. */
