@@ -13,6 +13,10 @@ import { formatName, formatUnit, type Group, listVolumesOn } from "./usage.ts";
 export const isOnline = (view: ServiceView, id: MachineId | undefined): boolean =>
   id !== undefined && view.fleet.machine(id) !== undefined && view.get("volumes", id) !== undefined;
 
+/** Reports whether a volume still has its files, on a machine that is online. */
+export const isIntact = (view: ServiceView, { isLost, isRemoved, machineId }: VolumeRecord): boolean =>
+  !isLost && !isRemoved && isOnline(view, machineId);
+
 /** Reports whether a machine will not come back. */
 export const isGone = ({ view, removed }: Situation, id: MachineId): boolean =>
   removed.includes(id) && view.fleet.machine(id) === undefined;

@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type VolumeRecord } from "@keelson/service-records/schemas";
 import { isManaged, isWithin } from "../../data/core/volumes.ts";
-import { isOnline } from "./machines.ts";
+import { isIntact } from "./machines.ts";
 import { formatName } from "./usage.ts";
 
 /** The source of a mount that contains the Compose file, such as `.` or `./..`. */
@@ -34,8 +34,7 @@ export function requireWholeVolumes(
   isMeant: (unit: string) => boolean,
 ): void {
   for (const volume of volumes) {
-    const isIntact = !volume.isLost && !volume.isRemoved && isOnline(view, volume.machineId);
-    const rest = isIntact ? describeRest(view, volume, isMeant) : undefined;
+    const rest = isIntact(view, volume) ? describeRest(view, volume, isMeant) : undefined;
     if (rest !== undefined)
       throw new ServiceError(
         `${formatName(volume)} can only be restored as a whole, which would also set back ${rest}. Copy those to another place, and add --force. Afterwards, enter the directory again with cd, and put them back`,

@@ -7,7 +7,7 @@ import type { MachineId } from "@keelson/types";
 import { NAMED } from "../../data/core/volumes.ts";
 import { isDispensable, listOpenRestores } from "./holds.ts";
 import { addLogs, findRestoredSet, isLogGivenUp, isLogVolume } from "./log-volumes.ts";
-import { chooseTarget, findHeir, isGone, isOnline } from "./machines.ts";
+import { chooseTarget, findHeir, isGone, isIntact, isOnline } from "./machines.ts";
 import {
   findVolumes,
   findVolumesOrProject,
@@ -126,8 +126,8 @@ export function orderMove(situation: Situation, name: string, request: Request):
  * Reports whether the restore of a service or a project leaves a volume as it is. The services have not changed it, and
  * it may be a list of users or a renewed certificate.
  */
-export const isLeftAlone = (view: ServiceView, { isOnlyRead, isLost, isRemoved, machineId }: VolumeRecord): boolean =>
-  isOnlyRead === true && !isLost && !isRemoved && isOnline(view, machineId);
+export const isLeftAlone = (view: ServiceView, volume: VolumeRecord): boolean =>
+  volume.isOnlyRead === true && isIntact(view, volume);
 
 export const refuseOnlyRead = (name: string): ServiceError =>
   new ServiceError(`${name} only reads its volumes. To restore one of them, name its path (see: fleetctl volume list)`);
