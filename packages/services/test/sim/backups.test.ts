@@ -362,6 +362,7 @@ it("tells a deploy about backups and reboots, and the machine about the service"
   expect(notes({ mounts: {}, text: "ExecStartPre=docker run -v /srv:/a -v own:/b image" })).toMatch(
     /\/srv is not backed up; set Backup=true.*\ndocker:own is not/,
   );
+  expect(notes({ mounts: {}, text: "ExecStartPre=docker run -v /srv/50%%:/a image" })).toContain("contains % or $");
   expect(describeUsers(sim.view, [sim.volume()])).toMatchObject([
     { livePaths: ["/var/lib/rkt/volumes/rows/uploads"], hasDependencies: false },
   ]);

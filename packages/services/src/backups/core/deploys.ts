@@ -182,11 +182,15 @@ export function describeProtection(view: ServiceView, proposal: Proposal, hasMtl
   const skipped = local.filter(
     (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.some((one) => isWithin(one, path))),
   );
-  const notes = skipped.map(
-    (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,
-  );
+  const notes = skipped.map(explainSkipped);
   if (skipped.length < local.length || hasUnnamed) notes.push(describeDestination(view, proposal, hasMtls));
   return [...(settings.backup === false ? [] : [...ofShared, ...notes]), ...describeDowntime(view, proposal)];
+}
+
+function explainSkipped(path: string): string {
+  if (isCopyable(path)) return `${path} is not backed up; set Backup=true to include paths of the host`;
+  if (/[%$]/.test(path)) return `${path} is not backed up, because its path contains % or $; rename it to include it`;
+  return `${path} is not backed up`;
 }
 
 function describeDestination(view: ServiceView, { settings }: Proposal, hasMtls: boolean): string {
