@@ -1,0 +1,96 @@
+import { chmod, mkdir, mkdtempDisposable, readdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { readProject } from "@keelson/deploy";
+import { tempDir } from "@keelson/testkit";
+import { assert } from "@keelson/types";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { checkHostNetwork, checkReturningGuards } from "../../src/takeover/access.ts";
+import { Computer, THIS_MACHINE } from "../../src/takeover/computer.ts";
+import { listTargets } from "../../src/takeover/deployed-layers.ts";
+import { checkProjectFiles } from "../../src/takeover/deployed-settings.ts";
+import { listClosedPorts, listRetargetedPorts } from "../../src/takeover/file-ports.ts";
+import { Findings } from "../../src/takeover/findings.ts";
+import { checkOwnHostNames } from "../../src/takeover/identity.ts";
+import type { Process } from "../../src/takeover/inspected.ts";
+import type { DockerContainer } from "../../src/takeover/inventory.ts";
+import { listLayerFiles } from "../../src/takeover/loose-files.ts";
+import { listOriginPaths } from "../../src/takeover/origin.ts";
+import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
+import { checkLooseFiles, planTakeover, requireContainers } from "../../src/takeover/plan.ts";
+import type { ReplicaMount } from "../../src/takeover/replicas.ts";
+import { checkOwnFiles, planCopy } from "../../src/takeover/return-plan.ts";
+import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
+import { checkSentFiles } from "../../src/takeover/sent-files.ts";
+import { listChanges } from "../../src/takeover/settings.ts";
+import type { Site } from "../../src/takeover/site.ts";
+import type { Situation } from "../../src/takeover/situation.ts";
+import { checkFileServers, checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
+import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
+import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
+
+describe.skipIf(process.platform !== "linux")(
+  "the plan for services that are stopped, inactive or without replicas",
+  () => {
+    beforeEach(createProject);
+
+    it("needs a container to find the data of a service without replicas, and does not start it", async () => {
+      const wiki = "wiki: {image: web, scale: 0, volumes: [/srv/wiki:/pages]}";
+      await write("compose.yaml", `name: shop\nservices: {web: {image: web}, ${wiki}}\n`);
+      const situation = describeSituation({}, []);
+      const { site, project, docker, replicas } = situation;
+      expect(() => requireContainers(site, project, docker)).toThrow("docker compose create --scale wiki=1 wiki");
+      const created = containerOf("wiki", { isRunning: false, startedAt: "0001-01-01T00:00:00Z" });
+      const planned = planTakeover({
+        ...situation,
+        docker: { ...docker, containers: [...docker.containers, created] },
+        replicas: replicas.flatMap((replica) => [replica, { ...replica, service: "wiki" }]),
+      });
+      await expect(planned).resolves.toMatchObject({ copies: [] });
+    });
+
+    it("refuses to leave the anonymous volume of a stopped container that no service replaces", async () => {
+      const mounts = [mountOf("a".repeat(64), "/pages", { source: `${root}/docker/db` })];
+      const containers = [containerOf("web"), containerOf("wiki", { mounts, isRunning: false })];
+      const docker = { containers, others: [], volumes: new Map() };
+      await expect(plan({}, [], { docker })).rejects.toThrow("shop-wiki-1:/pages would stay with Docker");
+      await expect(plan({}, [], { docker, forgetData: ["shop-wiki-1:/pages"] })).resolves.toMatchObject({ copies: [] });
+    });
+
+    it.for<[Partial<DockerContainer>, boolean]>([
+      [{}, false],
+      [{ restart: "on-failure:3" }, false],
+      [{ restart: "unless-stopped" }, true],
+      [{ exitCode: 143 }, true],
+      [{ id: "told-to-stop" }, true],
+      [{ startedAt: "0001-01-01T00:00:00Z" }, true],
+    ])("tells whether a stopped container with %j is held back: %s", async ([state, isRefused]) => {
+      const containers = [containerOf("web"), containerOf("web", { ...state, number: 2, isRunning: false })];
+      const planned = plan({}, [], { docker: { containers, others: [], volumes: new Map() } });
+      const message = await planned.then(() => "", String);
+      expect(message.includes("is stopped, but its service would start")).toBe(isRefused);
+    });
+
+    it("uses the data of an inactive profile in place, or refuses to leave it behind", async () => {
+      const tool = '{image: tool, profiles: [tools], volumes: ["ca:/ca", "./uploads:/keys", "./site.conf:/conf:ro"]}';
+      await write("compose.yaml", `name: shop\nservices: {web: {image: web}, tool: ${tool}}\nvolumes: {ca: {}}`);
+      const docker = {
+        containers: [containerOf("web")],
+        others: [],
+        volumes: new Map([["shop_ca", `${root}/docker/db`]]),
+      };
+      await expect(plan({}, [], { docker })).rejects.toThrow(/^shop_ca would stay with Docker.*$/);
+      const forgetData = ["shop_ca"];
+      expect((await plan({}, [], { docker, forgetData })).steps).toEqual(["leave shop_ca of tool with Docker"]);
+      const { paths } = listOriginPaths(openProject(), docker.containers, false);
+      expect(paths).toEqual([{ source: "./uploads", path: `${root}/uploads` }]);
+      server.address = "old.example.com";
+      await expect(plan({}, [], { docker, forgetData })).rejects.toThrow(/^\S+\/uploads would stay with Docker.*$/);
+    });
+
+    it("leaves it to Docker Compose to stop a container with a pre_stop hook", async () => {
+      await write("compose.yaml", "name: shop\nservices: {web: {image: web, pre_stop: [{command: save}]}}");
+      await expect(plan({}, [])).rejects.toThrow("Run docker compose stop first");
+      await expect(plan({ isRunning: false }, [])).resolves.toMatchObject({ copies: [] });
+    });
+  },
+);

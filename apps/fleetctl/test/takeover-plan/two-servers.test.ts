@@ -1,0 +1,159 @@
+import { chmod, mkdir, mkdtempDisposable, readdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { readProject } from "@keelson/deploy";
+import { tempDir } from "@keelson/testkit";
+import { assert } from "@keelson/types";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { checkHostNetwork, checkReturningGuards } from "../../src/takeover/access.ts";
+import { Computer, THIS_MACHINE } from "../../src/takeover/computer.ts";
+import { listTargets } from "../../src/takeover/deployed-layers.ts";
+import { checkProjectFiles } from "../../src/takeover/deployed-settings.ts";
+import { listClosedPorts, listRetargetedPorts } from "../../src/takeover/file-ports.ts";
+import { Findings } from "../../src/takeover/findings.ts";
+import { checkOwnHostNames } from "../../src/takeover/identity.ts";
+import type { Process } from "../../src/takeover/inspected.ts";
+import type { DockerContainer } from "../../src/takeover/inventory.ts";
+import { listLayerFiles } from "../../src/takeover/loose-files.ts";
+import { listOriginPaths } from "../../src/takeover/origin.ts";
+import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
+import { checkLooseFiles, planTakeover, requireContainers } from "../../src/takeover/plan.ts";
+import type { ReplicaMount } from "../../src/takeover/replicas.ts";
+import { checkOwnFiles, planCopy } from "../../src/takeover/return-plan.ts";
+import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
+import { checkSentFiles } from "../../src/takeover/sent-files.ts";
+import { listChanges } from "../../src/takeover/settings.ts";
+import type { Site } from "../../src/takeover/site.ts";
+import type { Situation } from "../../src/takeover/situation.ts";
+import { checkFileServers, checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
+import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
+import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
+
+describe.skipIf(process.platform !== "linux")("the plan between two servers", () => {
+  beforeEach(createProject);
+
+  it("refuses to give two paths to one directory a copy each on another server", async () => {
+    server.address = "root@old.example";
+    await symlink("uploads", join(root, "files"));
+    const mounts = [mountOf(`${root}/uploads`, "/a"), mountOf(`${root}/files`, "/b")];
+    const ours = [dataAt("/a", "keelson/uploads"), dataAt("/b", "keelson/files")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow("share their files on the server");
+  });
+
+  it("refuses to leave a writable directory such as /var/log/shop on the old server, even if both have it", async () => {
+    const mounts = [mountOf(`${root}/uploads`, "/audit")];
+    const ours = [{ target: "/audit", kind: "machine", path: `${root}/uploads` } as const];
+    await plan({ mounts }, ours);
+    server.address = "old.example.com";
+    await expect(plan({ mounts }, ours)).rejects.toThrow("belongs to each server and is not copied");
+    await plan({ mounts }, ours, { forgetData: [`${root}/uploads`] });
+  });
+
+  it.for([
+    ["/var/lib/rkt/projects/shop/_parent/media", "/srv/media", "would become a private copy"],
+    ["/srv/media", "/var/lib/rkt/projects/tv/_parent/media", "whose takeover has moved /srv/media"],
+    ["/srv/media", "/srv/media", /^$/],
+  ] as const)("checks that %s and another project's %s stay one directory", ([ofKeelson, to, problem]) => {
+    server.address = "old.example.com";
+    const others = [containerOf("tv", { isRunning: false, mounts: [mountOf("/srv/media/films", "/films")] })];
+    const situation = describeSituation({}, [], { docker: { containers: [], others, volumes: new Map() } });
+    const copies = [{ name: "/srv/media", from: "/srv/media", to, isFile: false }];
+    const record = {
+      version: 1,
+      phase: "done",
+      address: server.address,
+      containers: [],
+      copies,
+      paths: [],
+      services: [],
+    } as const;
+    const findings = new Findings();
+    checkOtherProjects(situation, [{ name: "/srv/media", ofDocker: "/srv/media", ofKeelson }], [record], findings);
+    expect(findings.problems.join()).toMatch(problem);
+  });
+
+  it.for([
+    [undefined, [], 0],
+    ["old", [], 1],
+    ["old", ["web:firewall"], 0],
+  ] as const)(
+    "for the host's network, the address %s and the consent %j, finds %i problems",
+    ([other, forgetData, count]) => {
+      server.address = other;
+      const situation = describeSituation({ usesHostNetwork: true }, [], { forgetData });
+      const findings = new Findings();
+      checkHostNetwork(situation, situation.docker.containers, findings);
+      expect(findings.problems).toHaveLength(count);
+    },
+  );
+
+  it("refuses host-gateway if the project leaves its server", async () => {
+    await write("compose.yaml", 'name: shop\nservices: {web: {image: web, extra_hosts: ["db:host-gateway"]}}');
+    await plan({}, []);
+    server.address = "old";
+    await expect(plan({}, [])).rejects.toThrow("replace host-gateway");
+  });
+
+  it("refuses to copy a directory in which another mount is a link", async () => {
+    server.address = "old";
+    await symlink(`${root}/docker/db`, `${root}/uploads/db`);
+    const mounts = [mountOf(`${root}/uploads`, "/app"), mountOf(`${root}/uploads/db`, "/db")];
+    const ours = [dataAt("/app", "keelson/app"), dataAt("/db", "keelson/app/db")];
+    await expect(plan({ mounts }, ours)).rejects.toThrow(`Mount ${root}/docker/db by its own path`);
+  });
+
+  it.for([
+    ["data", false],
+    ["machine", false],
+    ["machine", true],
+  ] as const)("uses a read-only path of the kind %s (volume: %s) only if it is the same", async ([kind, isVolume]) => {
+    server.address = "old";
+    const mounts = [mountOf(`${root}/site.conf`, "/site.conf", { isWritable: false, isVolume })];
+    const ours = [{ target: "/site.conf", kind, path: `${root}/new/site.conf` }];
+    await write("new/site.conf", "other");
+    await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");
+    await write("new/site.conf", "data");
+    await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [] });
+  });
+
+  it("copies an absolute path from another server for its writer and its reader alike", async () => {
+    server.address = "old";
+    await write("compose.yaml", `name: shop\nservices: {web: {image: web, volumes: ["${root}/new:/up"]}}`);
+    const writer = containerOf("web", { directory: "/srv/shop", mounts: [mountOf("/srv/shop/new", "/up")] });
+    expect(listOriginPaths(openProject(), [writer], true).paths).toEqual([{ source: "./new", path: `${root}/new` }]);
+    const mounts = [mountOf(`${root}/uploads`, "/up"), mountOf(`${root}/uploads`, "/read", { isWritable: false })];
+    const ours = [dataAt("/up", "new"), { target: "/read", kind: "machine", path: `${root}/new` } as const];
+    await expect(plan({ mounts }, ours)).resolves.toMatchObject({ copies: [{ to: `${root}/new` }] });
+  });
+
+  it.for<[string, (directory: string) => Promise<void>]>([
+    ["the time of a large file", (directory) => utimes(`${directory}/users.db`, 2, 2)],
+    ["a link that only works in the container", (directory) => symlink("/conf/auth", `${directory}/enabled`)],
+    ["who may read a file", (directory) => chmod(`${directory}/users.db`, 0o600)],
+  ])("refuses a read-only directory on another server that differs in %s", async ([, change]) => {
+    server.address = "old";
+    for (const side of ["old", "new"]) {
+      await write(`${side}/users.db`, "x".repeat(400_000));
+      await chmod(`${root}/${side}/users.db`, 0o644);
+      await utimes(`${root}/${side}/users.db`, 1, 1);
+    }
+    const mounts = [mountOf(`${root}/old`, "/conf", { isWritable: false })];
+    const ours = [{ target: "/conf", kind: "machine", path: `${root}/new` } as const];
+    await plan({ mounts }, ours);
+    await change(`${root}/old`);
+    await expect(plan({ mounts }, ours)).rejects.toThrow("Copy the current one over the other");
+  });
+
+  it("refuses to split a file of variables that is inside a directory from another server", async () => {
+    server.address = "old";
+    await write("compose.yaml", "name: shop\nservices: {web: {image: web, env_file: conf/app.env}}\n");
+    await write("conf/app.env", "PASSWORD=old");
+    const check = (name: string) => {
+      const findings = new Findings();
+      const pair = { name, ofDocker: `/opt/shop/${name}`, ofKeelson: `/var/lib/rkt/projects/shop/${name}` };
+      checkCopiedInputs(describeSituation({ directory: "/opt/shop" }, []), [pair], findings);
+      return findings.problems;
+    };
+    expect(check("uploads")).toEqual([]);
+    expect(check("conf")).toEqual([expect.stringContaining("conf/app.env would exist twice")]);
+  });
+});
