@@ -267,6 +267,19 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     expect(await inWiki("docker compose exec -T db ls /db/data")).toBe("rows\n");
   });
 
+  it("keeps what Docker has written after the user has given up an interrupted way back", async () => {
+    const inWiki = (script: string) => servers.on("m1", `cd wiki\n${script}`);
+    await inWiki(`${TAKE_OVER}
+      fleetctl destroy --to-docker . >output 2>&1 & pid=$!
+      until grep -q ^Destroying output; do kill -0 $pid || { cat output; exit 1; }; sleep 0.01; done; kill -KILL $pid
+      flock /run/keelson-takeover-wiki.lock true; fleetctl destroy . || :
+      docker compose up -d --force-recreate; docker compose exec -T db touch /db/data/later
+      docker compose create --force-recreate`);
+    await expect(inWiki("fleetctl destroy --to-docker .")).rejects.toThrow("Docker may have newer data of wiki");
+    await inWiki(`fleetctl destroy --to-docker --forget-data wiki:cluster .; docker compose up -d\n${TAKE_OVER}`);
+    expect(await inWiki("fleetctl exec wiki-db -- ls /db/data")).toBe("later\nrows\n");
+  });
+
   it("leaves the project's own directory to Docker, and does not delete it under a running container", async () => {
     const inNotes = (script: string) => servers.on("m1", `mkdir -p notes; cd notes\n${script}`);
     await inNotes(`echo '${NOTES}' >compose.yaml; echo old >rows; docker compose up -d\n${TAKE_OVER}`);

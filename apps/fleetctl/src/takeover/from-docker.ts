@@ -17,6 +17,7 @@ import { Findings } from "./findings.ts";
 import { finishReturn, handBack, reverse } from "./hand-back.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { describeReturn, describeSuccess, UNDECIDED } from "./messages.ts";
+import { isDockerNewer, readFingerprints } from "./newer-data.ts";
 import { listOriginPaths, storeOrigin } from "./origin.ts";
 import { checkLooseFiles, type Plan, planTakeover, requireContainers } from "./plan.ts";
 import { hasRunSince, locateBackups, readRecord, remember, saveRecord, type TakeoverRecord } from "./record.ts";
@@ -99,7 +100,7 @@ export class Takeover {
       throw new CommandError(`an earlier takeover had failed, and ${name} runs on Docker again. Repeat the command`);
     }
     const docker = await readDockerProject(site);
-    const isCurrent = earlier !== undefined && !hasRunSince(earlier, docker.containers);
+    const isCurrent = earlier !== undefined && !(await isDockerNewer(site.docker, earlier, docker.containers));
     const switched = phase === "switched" && isCurrent ? earlier : undefined;
     if (switched === undefined && isDeployed)
       throw new CommandError(
@@ -211,6 +212,7 @@ export class Takeover {
       await transfer.complete(io.signal);
       await backup.complete(io.signal);
       await backup.install();
+      const sources = transfer.copies.map(({ from }) => from);
       const record: TakeoverRecord = {
         version: 1,
         phase: "switched",
@@ -223,6 +225,7 @@ export class Takeover {
         copies: transfer.copies,
         paths: [...new Set([...plan.paths, ...used])],
         services: services.map(({ name }) => name),
+        fingerprints: await readFingerprints(site.docker, sources),
         origin,
       };
       if (hasRunSince(record, (await readDockerProject(site)).containers))

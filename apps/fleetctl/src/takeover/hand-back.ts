@@ -10,6 +10,7 @@ import { waitForOperation } from "../operations.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatRestore } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
+import { readFingerprints } from "./newer-data.ts";
 import { removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
 import { readDockerProject, type Site } from "./site.ts";
 import { copyWhileInUse, destroyServices } from "./steps.ts";
@@ -49,6 +50,8 @@ export async function handBack(
   const transfer = new Transfer(THIS_MACHINE, site.docker, copies, { reusesFiles: isUndo });
   for (const [{ from, to }, bytes] of await transfer.measure(io.signal))
     io.out(`${from} (${formatSize(bytes)}) goes to ${to} on ${site.docker.name}\n`);
+  const destinations = copies.map(({ to }) => to);
+  const fingerprints = record.fingerprints ?? (await readFingerprints(site.docker, destinations));
   try {
     await copyWhileInUse(context, transfer);
     await confirm?.();
@@ -56,7 +59,7 @@ export async function handBack(
     await transfer.discard();
     throw error;
   }
-  await saveRecord(site.project, { ...record, phase: "returning" });
+  await saveRecord(site.project, { ...record, phase: "returning", fingerprints });
   io.out(`Destroying the services of ${site.project}\n`);
   await destroyServices(context, record.services);
   await transfer.complete(io.signal);
