@@ -16,7 +16,7 @@ import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
-import { isOnlyRead, listWriters, matchData, type Pair } from "./matching.ts";
+import { isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
@@ -94,6 +94,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const leaving = planned.map(({ from, link }) => link ?? from);
   const replaced = site.address === undefined ? planned.map(({ to }) => to) : [];
   checkSharedPaths(services, units, [...leaving, ...replaced], situation.forgetData, findings);
+  checkPathsOfCluster(comparison, planned, findings);
   await checkShared(comparison, pairs, findings);
   await checkServerDirectories(comparison, findings);
   await checkOwnHostNames(comparison, findings);
@@ -125,6 +126,22 @@ export async function checkOwnFiles(
   findings.refuse(
     `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))}. Otherwise copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
   );
+}
+
+/** Refuses a container that mounts one of our volumes by its path, which the way back sets aside. */
+export function checkPathsOfCluster(
+  { site, docker, forgetData }: Pick<Return, "site" | "docker" | "forgetData">,
+  copies: readonly Copy[],
+  findings: Findings,
+): void {
+  const retired = copies.filter(({ from, link = from }) => isWithin(link, posix.dirname(VOLUME_DIRECTORY)));
+  const paths = retired.flatMap(({ from, link = from }) => [from, link]);
+  const others = site.address === undefined ? listReaders(docker.others, paths) : [];
+  for (const { name } of [...listUsers(docker.containers, paths), ...others])
+    if (!forgetData.includes(`${name}:paths`))
+      findings.refuse(
+        `${name} mounts data of the cluster by its path, and would find nothing there afterwards. Mount the volume by its name, or remove that mount, and apply that change first. If it does not need the data, add --forget-data ${name}:paths`,
+      );
 }
 
 /** One copy would replace another that goes to the same place. */

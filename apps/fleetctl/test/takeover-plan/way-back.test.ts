@@ -18,7 +18,7 @@ import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
 import { checkLooseFiles, planTakeover, requireContainers } from "../../src/takeover/plan.ts";
 import type { ReplicaMount } from "../../src/takeover/replicas.ts";
-import { checkOwnFiles, planCopy } from "../../src/takeover/return-plan.ts";
+import { checkOwnFiles, checkPathsOfCluster, planCopy } from "../../src/takeover/return-plan.ts";
 import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { checkSentFiles } from "../../src/takeover/sent-files.ts";
 import { listChanges } from "../../src/takeover/settings.ts";
@@ -30,6 +30,27 @@ import { createProject, dataAt, describeSituation, openProject, plan, root, serv
 
 describe.skipIf(process.platform !== "linux")("the plan on the way back", () => {
   beforeEach(createProject);
+
+  it.for<[string, string[], number]>([
+    ["/var/lib/rkt/volumes/shop_data", [], 1],
+    ["/var/lib/rkt/volumes", [], 1],
+    ["/disk/keelson-volumes/shop_data/photos", [], 1],
+    ["/var/lib/rkt/volumes/shop_data", ["shop-web-1:paths"], 0],
+    ["/srv/media", [], 0],
+  ])("for a container that mounts %s, and the consent %j, finds %i problems", ([source, forgetData, count]) => {
+    const link = "/var/lib/rkt/volumes/shop_data";
+    const copies = [
+      { name: "shop_data", from: "/disk/keelson-volumes/shop_data", to: "/docker/shop_data", isFile: false, link },
+      { name: "/srv/media", from: "/srv/media", to: "/srv/media", isFile: false },
+    ];
+    const findings = new Findings();
+    checkPathsOfCluster(
+      describeSituation({ mounts: [mountOf(source, "/source")] }, [], { forgetData }),
+      copies,
+      findings,
+    );
+    expect(findings.problems).toHaveLength(count);
+  });
 
   it("refuses the way back if Docker would read another Compose file, or a copy would change its input", async () => {
     await write("compose.yaml", "name: shop\ninclude: [db.yaml]\nservices: {web: {image: web}}");
