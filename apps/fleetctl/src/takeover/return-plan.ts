@@ -123,8 +123,9 @@ export async function checkOwnFiles(
   if (isVolume || copied.some((path) => isWithin(ofKeelson, path)) || forgetData.includes(name)) return;
   if (!hasFiles(await probe(site.docker, ofDocker))) return;
   if (await hasSameFiles(site.docker, ofDocker, ofKeelson, { isBulk: true })) return;
+  const apart = `. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))} instead`;
   findings.refuse(
-    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))}. Otherwise copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
+    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}${site.address === undefined ? "" : apart}`,
   );
 }
 
