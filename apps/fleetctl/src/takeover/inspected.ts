@@ -28,6 +28,7 @@ export interface InspectedContainer {
   readonly Config: Process & { readonly Image: string; readonly Hostname: string };
   readonly State: {
     readonly Running: boolean;
+    readonly Paused?: boolean;
     readonly Pid: number;
     readonly ExitCode: number;
     readonly StartedAt: string;

@@ -57,6 +57,8 @@ export interface DockerContainer {
   /** The value of `docker update --restart`. */
   readonly restart: string;
   readonly isRunning: boolean;
+  /** Docker counts a paused container as running. */
+  readonly isPaused?: boolean;
   /** Its first process, while it runs. */
   readonly pid: number | undefined;
   readonly exitCode: number;
@@ -183,6 +185,7 @@ function describeContainer(
     process: found.Config,
     restart: retries > 0 ? `${policy}:${retries}` : policy || "no",
     isRunning: found.State.Running,
+    isPaused: found.State.Paused,
     pid: found.State.Pid || undefined,
     exitCode: found.State.ExitCode,
     hostName: found.Config.Hostname,

@@ -33,6 +33,10 @@ export async function checkStoppedContainers(comparison: Comparison, findings: F
   const { project, docker, replicas } = comparison;
   const successors = listSuccessions(replicas, docker.containers).map(({ container }) => container);
   const starting = successors.filter(({ service }) => hasReplicas(project.services.get(service)));
+  for (const { name } of starting.filter(({ isPaused }) => isPaused))
+    findings.refuse(
+      `${name} is paused, but its service would run. Unpause it, or stop it and give the service a profile`,
+    );
   const stopped = starting.filter(({ isRunning }) => !isRunning);
   if (stopped.length === starting.length) return;
   for (const container of stopped)

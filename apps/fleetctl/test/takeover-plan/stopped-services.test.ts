@@ -33,6 +33,10 @@ describe.skipIf(process.platform !== "linux")(
   () => {
     beforeEach(createProject);
 
+    it("does not start a container that the user has paused", async () => {
+      await expect(plan({ isPaused: true }, [])).rejects.toThrow("shop-web-1 is paused");
+    });
+
     it("needs a container to find the data of a service without replicas, and does not start it", async () => {
       const wiki = "wiki: {image: web, scale: 0, volumes: [/srv/wiki:/pages]}";
       await write("compose.yaml", `name: shop\nservices: {web: {image: web}, ${wiki}}\n`);
