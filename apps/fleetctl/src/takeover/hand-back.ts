@@ -62,7 +62,15 @@ export async function handBack(
   await saveRecord(site.project, { ...record, phase: "returning", fingerprints });
   io.out(`Destroying the services of ${site.project}\n`);
   await destroyServices(context, record.services);
-  await transfer.complete(io.signal);
+  try {
+    await transfer.complete(io.signal);
+  } catch (error) {
+    if (!isUndo)
+      io.err(
+        `${site.project} is down. Correct the problem below and repeat the command, or run fleetctl deploy to stay on Keelson`,
+      );
+    throw error;
+  }
   const kept = isUndo ? "The files that the services have replaced are" : "Docker's older data is";
   for (const path of await transfer.install()) io.out(`${kept} kept in ${path}\n`);
   await finishReturn(context, site, project, record, { isUndo });
