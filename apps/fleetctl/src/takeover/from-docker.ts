@@ -14,13 +14,21 @@ import { keepBootOrder } from "./boot-order.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
 import { Findings } from "./findings.ts";
-import { finishReturn, handBack, reverse } from "./hand-back.ts";
+import { finishReturn, handBack } from "./hand-back.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { describeReturn, describeSuccess, UNDECIDED } from "./messages.ts";
 import { isDockerNewer, readFingerprints } from "./newer-data.ts";
 import { listOriginPaths, storeOrigin } from "./origin.ts";
 import { checkLooseFiles, type Plan, planTakeover, requireContainers } from "./plan.ts";
-import { hasRunSince, locateBackups, readRecord, remember, saveRecord, type TakeoverRecord } from "./record.ts";
+import {
+  hasRunSince,
+  listReturning,
+  locateBackups,
+  readRecord,
+  remember,
+  saveRecord,
+  type TakeoverRecord,
+} from "./record.ts";
 import { listReplicas } from "./replicas.ts";
 import { pushRunningImages } from "./running-images.ts";
 import { type DockerProject, lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
@@ -96,7 +104,7 @@ export class Takeover {
     const site = await openSite(parts, local, flags.address);
     if (earlier?.phase === "undoing") {
       await destroyServices(context, earlier.services);
-      await finishReturn(context, site, project, { ...earlier, copies: earlier.copies.map(reverse) }, { isUndo: true });
+      await finishReturn(context, site, project, { ...earlier, copies: listReturning(earlier) }, { isUndo: true });
       throw new CommandError(`an earlier takeover had failed, and ${name} runs on Docker again. Repeat the command`);
     }
     const docker = await readDockerProject(site);
@@ -290,12 +298,12 @@ export class Takeover {
     io.err(`Returning ${site.project} to Docker`);
     try {
       await transfer.discard();
-      const returning = { ...record, copies: record.copies.map(reverse) };
+      const returning = { ...record, copies: listReturning(record) };
       if (mayHaveRun) await handBack(context, site, project, returning, { isUndo: true });
       else await finishReturn(context, site, project, returning, { isUndo: true });
     } catch (error) {
       io.err(
-        "Docker's containers stay stopped, because the cluster may have newer data. To bring that back, correct the problem below, and run fleetctl destroy --to-docker. To give it up, run fleetctl destroy and docker compose up -d --force-recreate",
+        `Docker's containers stay stopped, because the cluster may have newer data. To bring that back, correct the problem below, and run fleetctl destroy --to-docker. To give it up, add --forget-data ${site.project}:cluster to that command`,
       );
       throw error;
     }

@@ -11,12 +11,10 @@ import { THIS_MACHINE } from "./computer.ts";
 import { formatRestore } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { readFingerprints } from "./newer-data.ts";
-import { removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
+import { listReturning, removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
 import { readDockerProject, type Site } from "./site.ts";
 import { copyWhileInUse, destroyServices } from "./steps.ts";
 import { type Copy, setAside, Transfer } from "./transfer.ts";
-
-export const reverse = (copy: Copy): Copy => ({ ...copy, from: copy.to, to: copy.from });
 
 /** A directory that holds the project is never renamed, and the Compose files in it stay as the user has them. */
 function protectProject(copy: Copy, site: Site, project: Project, containers: readonly DockerContainer[]): Copy {
@@ -74,6 +72,16 @@ export async function handBack(
   const kept = isUndo ? "The files that the services have replaced are" : "Docker's older data is";
   for (const path of await transfer.install()) io.out(`${kept} kept in ${path}\n`);
   await finishReturn(context, site, project, record, { isUndo });
+}
+
+/** Ends an unfinished takeover or way back, and leaves Docker's data as it is. @throws CommandError */
+export async function giveUp(context: Context, site: Site, project: Project, record: TakeoverRecord): Promise<void> {
+  const isUndo = record.phase === "switched";
+  const copies = listReturning(record);
+  await destroyServices(context, record.services);
+  await new Transfer(THIS_MACHINE, site.docker, copies).discard();
+  if (isUndo) await new Transfer(site.docker, THIS_MACHINE, record.copies).discard();
+  await finishReturn(context, site, project, { ...record, copies }, { isUndo });
 }
 
 /** Ends a takeover once Docker has the current data. It can be repeated. @throws CommandError */

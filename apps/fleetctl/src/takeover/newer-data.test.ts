@@ -47,14 +47,13 @@ describe.skipIf(!isLinux).each(["switched", "returning"] as const)("in the phase
     expect(await isDockerNewer(THIS_MACHINE, record, RECREATED)).toBe(false);
   });
 
-  if (phase === "returning")
-    it("is kept or replaced only as the user chooses", async () => {
-      const site = { project: "shop", docker: THIS_MACHINE };
-      const keeps = (...consents: string[]) => keepsDockerData(site, record, consents);
-      expect(await keeps("shop:cluster")).toBe(false);
-      await writeFile(`${theirs}/rows`, "weeks of orders");
-      await expect(keeps()).rejects.toThrow("Docker may have newer data of shop");
-      expect(await keeps("shop:cluster")).toBe(true);
-      expect(await keeps("shop:docker")).toBe(false);
-    });
+  it("is kept or replaced only as the user chooses", async () => {
+    const site = { project: "shop", docker: THIS_MACHINE };
+    const keeps = (...consents: string[]) => keepsDockerData(site, record, consents);
+    expect(await keeps()).toBe(false);
+    await writeFile(`${theirs}/rows`, "weeks of orders");
+    await expect(keeps()).rejects.toThrow("Docker may have newer data of shop");
+    expect(await keeps("shop:cluster")).toBe(true);
+    expect(await keeps("shop:docker")).toBe(false);
+  });
 });

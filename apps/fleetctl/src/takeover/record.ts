@@ -72,6 +72,15 @@ export async function removeRecord(project: string): Promise<void> {
   await syncPath(DIRECTORY);
 }
 
+/** Reports whether a takeover or a way back has stopped halfway, while the cluster may have had the newer data. */
+export const isUndecided = ({ phase }: TakeoverRecord): boolean => phase === "switched" || phase === "returning";
+
+/** Returns the copies of a record in the direction to Docker. */
+export function listReturning({ phase, copies }: TakeoverRecord): readonly Copy[] {
+  if (phase === "returning" || phase === "returned") return copies;
+  return copies.map((copy) => ({ ...copy, from: copy.to, to: copy.from }));
+}
+
 /** @param earlier the record of an earlier attempt, which may have turned the container's restart policy off */
 export function remember(container: DockerContainer, earlier?: TakeoverRecord): Remembered {
   const { id, service, dependsOn, isRunning, isOneOff, startedAt } = container;

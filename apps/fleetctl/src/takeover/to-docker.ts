@@ -5,17 +5,14 @@ import { readProject } from "@keelson/deploy";
 import { awaitStop } from "../commands/stop-start.ts";
 import { CommandError, type Context } from "../io.ts";
 import { formatComposeUp } from "./compose-command.ts";
-import { THIS_MACHINE } from "./computer.ts";
 import { checkLayers } from "./deployed-layers.ts";
 import { Findings } from "./findings.ts";
-import { finishReturn, handBack } from "./hand-back.ts";
+import { finishReturn, giveUp, handBack } from "./hand-back.ts";
 import { isDockerNewer, keepsDockerData } from "./newer-data.ts";
 import { readRecord, type TakeoverRecord } from "./record.ts";
 import { planReturn } from "./return-plan.ts";
 import { lockMachine, openSite, readDockerProject } from "./site.ts";
 import type { Return } from "./situation.ts";
-import { destroyServices } from "./steps.ts";
-import { Transfer } from "./transfer.ts";
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
 export async function returnToDocker(
@@ -40,17 +37,15 @@ export async function returnToDocker(
   // Without services, the cluster has the newer data only if Docker has not run since the takeover.
   const isDockerOutdated = async () =>
     before?.phase === "done" && !(await isDockerNewer(site.docker, before, docker.containers));
-  if (!isDeployed && !isRepeated && !(await isDockerOutdated()))
+  if (before?.phase === "returned" && !isDeployed)
+    await finishReturn(context, site, project, { ...before, containers }, { isUndo: false });
+  else if (before !== undefined && (await keepsDockerData(site, before, forgetData)))
+    await giveUp(context, site, project, { ...before, containers });
+  else if (!isDeployed && !isRepeated && !(await isDockerOutdated()))
     throw new CommandError(
       `the cluster has no services of ${project.name}. If its data is newer than Docker's, deploy it again first`,
     );
-  if (before?.phase === "returned" && !isDeployed)
-    await finishReturn(context, site, project, { ...before, containers }, { isUndo: false });
-  else if (before !== undefined && (await keepsDockerData(site, before, forgetData))) {
-    await destroyServices(context, before.services);
-    await new Transfer(THIS_MACHINE, site.docker, before.copies).discard();
-    await finishReturn(context, site, project, { ...before, containers }, { isUndo: false });
-  } else {
+  else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
     const copied = isRepeated ? [] : (before?.copies ?? []).map(({ to, link }) => link ?? to);
