@@ -275,6 +275,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       flock /run/keelson-takeover-wiki.lock true; fleetctl destroy . || :
       docker compose up -d --force-recreate; docker compose exec -T db touch /db/data/later
       docker compose create --force-recreate`);
+    await expect(inWiki("fleetctl deploy .")).rejects.toThrow("Docker has data of this project");
     await expect(inWiki("fleetctl destroy --to-docker .")).rejects.toThrow("Docker may have newer data of wiki");
     await inWiki(`fleetctl destroy --to-docker --forget-data wiki:cluster .; docker compose up -d\n${TAKE_OVER}`);
     expect(await inWiki("fleetctl exec wiki-db -- ls /db/data")).toBe("later\nrows\n");

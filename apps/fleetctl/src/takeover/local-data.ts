@@ -8,8 +8,9 @@ import { THIS_MACHINE } from "./computer.ts";
 import { listSockets } from "./daemons.ts";
 import { readInventory } from "./inventory.ts";
 import { matchData } from "./matching.ts";
+import { listChanged } from "./newer-data.ts";
 import { hasFiles, probe } from "./paths.ts";
-import { readRecord } from "./record.ts";
+import { isUndecided, readRecord, type TakeoverRecord } from "./record.ts";
 import { listReplicas, type Replica } from "./replicas.ts";
 
 /**
@@ -25,7 +26,11 @@ export async function findLocalData(
   const id = (await readOptional("/etc/machine-id"))?.trim();
   if (!(await client.machines()).some((one) => one.id === id)) return [];
   const replicas = definitions.flatMap((definition) => listReplicas(project, definition));
-  const names = await findRemoteData(project.name, replicas);
+  const record = await readRecord(project.name);
+  const names = await findRemoteData(project.name, record, replicas);
+  // The user may have gone back to Docker by hand, and left our copies in place.
+  if (record !== undefined && record.address === undefined && isUndecided(record))
+    for (const { name } of await listChanged(THIS_MACHINE, record)) names.push(name);
   for (const socket of await listSockets(THIS_MACHINE)) {
     const inventory = await readInventory(THIS_MACHINE, `docker --host=${quoteShellWord(`unix://${socket}`)}`).catch(
       (error: unknown) => {
@@ -44,8 +49,11 @@ export async function findLocalData(
 }
 
 /** Returns the missing data of the services whose containers a takeover has left on another server. */
-async function findRemoteData(project: string, replicas: readonly Replica[]): Promise<string[]> {
-  const record = await readRecord(project);
+async function findRemoteData(
+  project: string,
+  record: TakeoverRecord | undefined,
+  replicas: readonly Replica[],
+): Promise<string[]> {
   if (record?.address === undefined) return [];
   const names: string[] = [];
   for (const { service, mounts } of replicas) {
