@@ -2,7 +2,7 @@ import { cp, mkdir, rm, utimes, writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
 import { THIS_MACHINE } from "./computer.ts";
-import { isDockerNewer, keepsDockerData, readFingerprints } from "./newer-data.ts";
+import { isDockerNewer, keepsDockerData, listUntouched, readFingerprints } from "./newer-data.ts";
 import { remember, type TakeoverRecord } from "./record.ts";
 import { containerOf } from "./testing.ts";
 
@@ -26,7 +26,7 @@ describe.skipIf(!isLinux).each(["switched", "returning"] as const)("in the phase
     await writeFile(`${ours}/rows`, "later");
     await utimes(`${ours}/rows`, 1_000, 1_000);
     const [from, to] = phase === "returning" ? [ours, theirs] : [theirs, ours];
-    const copies = [{ name: "data", from, to, isFile: false }];
+    const copies = [{ name: "/srv/data", from, to, isFile: false }];
     const fingerprints = await readFingerprints(THIS_MACHINE, [theirs]);
     record = { version: 1, phase, containers: [remember(STOPPED)], copies, paths: [], services: [], fingerprints };
     return () => directory[Symbol.asyncDispose]();
@@ -45,6 +45,14 @@ describe.skipIf(!isLinux).each(["switched", "returning"] as const)("in the phase
     expect(await isDockerNewer(THIS_MACHINE, record, RECREATED)).toBe(false);
     await cp(ours, theirs, { recursive: true, preserveTimestamps: true });
     expect(await isDockerNewer(THIS_MACHINE, record, RECREATED)).toBe(false);
+  });
+
+  it("counts as the original of a finished takeover only until it changes", async () => {
+    const copies = [{ name: "/srv/data", from: theirs, to: ours, isFile: false }];
+    const done = { ...record, phase: "done", copies } as const;
+    expect(await listUntouched(THIS_MACHINE, done)).toEqual([ours]);
+    await writeFile(`${theirs}/upload`, "of another program");
+    expect(await listUntouched(THIS_MACHINE, done)).toEqual([]);
   });
 
   it("is kept or replaced only as the user chooses", async () => {

@@ -113,7 +113,7 @@ const keepApart = (name: string): string => `${name}:apart`;
 const staysApart = ({ docker, forgetData }: Return, pair: Pair): boolean =>
   isOnlyRead(pair, docker.containers) || forgetData.includes(keepApart(pair.name));
 
-/** A directory that the takeover has not copied has gone its own way on each side, so either may have newer files. */
+/** A directory that the takeover has not copied, or that has changed since, may have newer files on either side. */
 export async function checkOwnFiles(
   { site, copied, forgetData }: Pick<Return, "site" | "copied" | "forgetData">,
   { name, ofDocker, ofKeelson }: Pair,
