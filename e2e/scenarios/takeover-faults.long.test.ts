@@ -331,7 +331,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await inAlbum(`echo '${ALBUM}' >compose.yaml; echo one >uploads/photo; fleetctl deploy .
       echo '${JSON.stringify(ALBUM_RECORD)}' >/var/lib/rkt/takeovers/album.json`);
     const said = await inAlbum("mv uploads/photo uploads/other; fleetctl deploy .");
-    expect(said).toMatch(/Your copy of \.\/uploads may differ .* is not sent\. If it is the newer one, run rsync/);
+    expect(said).toMatch(/Your copy of \.\/uploads may differ .* is not sent\. .* with rsync .*\/uploads\/FILE/);
     expect(await inAlbum("fleetctl exec album-web -- ls /uploads")).toBe("photo\n");
     expect(await inAlbum("fleetctl deploy .")).toBe("album-web: unchanged\n");
     const mountPart = (name: string) =>

@@ -4,7 +4,7 @@ import { posix, resolve } from "node:path";
 import { locateInside, nameSource, type Origin, type OriginPath, type Project } from "@keelson/compose";
 import { ApiError } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
-import { type Definition, identifyAdvice, LIST_MAX } from "@keelson/services/definition";
+import { type Definition, identifyAdvice, LIST_MAX, overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { containerMounts } from "@keelson/unit";
 import { isBelow, isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
@@ -94,12 +94,14 @@ export function rememberChanges(
   return { ...definition, advice: advice.slice(0, LIST_MAX) };
 }
 
+function listBinds({ services }: Project) {
+  const mounts = [...services.values()].flatMap((service) => service.peek("volumes")?.items ?? []);
+  return mounts.filter((mount) => mount.peek("type")?.text === "bind");
+}
+
 /** Returns the parts of Docker's directories that the file has begun to mount by themselves. */
 function listLaterPaths(project: Project, { paths }: StoredOrigin): StoredOrigin["paths"] {
-  const mounts = [...project.services.values()].flatMap((service) => service.peek("volumes")?.items ?? []);
-  const nodes = mounts
-    .filter((mount) => mount.peek("type")?.text === "bind")
-    .flatMap((mount) => mount.peek("source") ?? []);
+  const nodes = listBinds(project).flatMap((mount) => mount.peek("source") ?? []);
   const relative = nodes.filter(({ text }) => text.startsWith("."));
   const sources = new Set(relative.map(({ filePath }) => nameSource(project.directory, filePath)));
   return [...sources].flatMap((source) => {
@@ -120,12 +122,27 @@ async function isSameFile(a: string, b: string): Promise<boolean> {
 const isUnknownCall = (error: unknown): boolean =>
   isUnsupported(error) || (error instanceof ApiError && error.status === 403);
 
+/** Reports whether a service can write to a path of this computer's project, or to a part of it. */
+function isWritten(project: Project, local: string): boolean {
+  const writable = listBinds(project).filter((mount) => mount.peek("read_only")?.isTrue !== true);
+  const sources = writable.flatMap((mount) => mount.peek("source") ?? []);
+  return sources.some(({ filePath }) => overlap(resolve(filePath), local));
+}
+
+function explainSending(project: Project, local: string, remote: string): string {
+  const source = nameSource(project.directory, local);
+  const isDirectory = project.host.stat(local)?.isDirectory === true;
+  // A file that rsync replaces would lose its owner.
+  const formatCommand = (suffix: string) =>
+    `rsync -rt --inplace ${quoteShellWord(source + suffix)} ${quoteShellWord(`root@${remote}${suffix}`)}`;
+  if (isDirectory && isWritten(project, local))
+    return `The services write there, so copying all of it would replace their data. Send each file that you have changed with ${formatCommand("/FILE")}`;
+  return `If it is the newer one, run ${formatCommand(isDirectory ? "/" : "")}`;
+}
+
 /** The checksum makes this a new warning after each change. */
 function explainUnsent(project: Project, local: string, remote: string, digest: string | undefined): string {
   const source = nameSource(project.directory, local);
-  const slash = project.host.stat(local)?.isDirectory === true ? "/" : "";
   const state = digest === undefined ? "is too large to be compared" : `may differ (checksum ${digest})`;
-  // A file that rsync replaces would lose its owner.
-  const command = `rsync -rt --inplace ${quoteShellWord(source + slash)} ${quoteShellWord(`root@${remote}${slash}`)}`;
-  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. If it is the newer one, run ${command}, and then fleetctl restart. That command overwrites files, but deletes none, and new ones belong to root, so you may also need rm or chown there`;
+  return `uses ${remote}, which came from Docker. Your copy of ${source} ${state}, and is not sent. ${explainSending(project, local, remote)}, and then run fleetctl restart. That command overwrites files, but deletes none, and new ones belong to root, so you may also need rm or chown there`;
 }
