@@ -283,7 +283,9 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
 
   it("leaves the project's own directory to Docker, and does not delete it under a running container", async () => {
     const inNotes = (script: string) => servers.on("m1", `mkdir -p notes; cd notes\n${script}`);
-    await inNotes(`echo '${NOTES}' >compose.yaml; echo old >rows; docker compose up -d\n${TAKE_OVER}`);
+    await inNotes(`echo '${NOTES}' >compose.yaml; echo old >rows; mkdir disk; docker compose up -d`);
+    await expect(inNotes(`mount --bind /srv disk\n${TAKE_OVER}`)).rejects.toThrow("/notes/disk was replaced");
+    await inNotes(`umount disk\n${TAKE_OVER}`);
     await eventually("fleetctl volume list | grep /notes");
     // The shell stays in the directory throughout.
     const said = await inNotes(`fleetctl exec notes-web -- sh -c 'echo new >/app/rows'\n${GO_BACK}

@@ -79,6 +79,8 @@ describe.skipIf(process.platform !== "linux")("the plan for data that is copied 
     const mountAtProc = (source: string) => plan({ pid: process.pid, mounts: [mountOf(source, "/proc")] }, []);
     await expect(mountAtProc(`${root}/uploads`)).rejects.toThrow("was replaced after Docker had mounted it");
     await expect(mountAtProc(`${root}/site.conf`)).rejects.toThrow("was replaced after Docker had mounted it");
+    const bound = mountOf("bound", "/proc", { source: `${root}/uploads` });
+    await expect(plan({ pid: process.pid, mounts: [bound] }, [])).rejects.toThrow("/uploads was replaced");
     await expect(mountAtProc("/proc")).resolves.toMatchObject({ copies: [] });
   });
 
