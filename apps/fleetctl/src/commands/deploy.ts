@@ -22,6 +22,7 @@ import { checkDirectories } from "../deploy/directories.ts";
 import { checkDockerVolumes } from "../deploy/docker-volumes.ts";
 import { type Following, follow } from "../deploy/follow.ts";
 import { requireOriginPaths } from "../deploy/gone-paths.ts";
+import { requireClearName } from "../deploy/linked-directory.ts";
 import { readOrigin, rememberChanges } from "../deploy/origin.ts";
 import { explainPastedText } from "../deploy/pasted-text.ts";
 import { planRenewal, type Renewal, renewVolumes, showRenewal } from "../deploy/renewal.ts";
@@ -107,6 +108,11 @@ async function deployFiles(context: Context, args: readonly string[], flags: Dep
       ? await Takeover.open(parts, context, project, { ...flags, address: flags.ssh, hasNewImages })
       : undefined;
   const before = await services.services();
+  if (project !== undefined && !before.some((one) => one.project === project.name)) {
+    const nameWith = (FLEETCTL_PROJECT: string) =>
+      readProject({ ...host, warn: () => {} }, { ...context.env, FLEETCTL_PROJECT }, choices).name;
+    requireClearName(project, context.env, nameWith);
+  }
   const pusher = createPusher(context, isDryRun);
   const origin = takeover?.origin ?? (project && (await readOrigin(context, project, before, isDryRun)));
   const allSpecs = project && (await readComposeSpecs(project, listMachines, before, await client.features(), origin));
