@@ -287,6 +287,10 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     await expect(inNotes(`mount --bind /srv disk\n${TAKE_OVER}`)).rejects.toThrow("/notes/disk was replaced");
     await inNotes(`umount disk\n${TAKE_OVER}`);
     await eventually("fleetctl volume list | grep /notes");
+    await expect(inNotes("mount --bind /srv disk; fleetctl destroy --to-docker .")).rejects.toThrow(
+      "disk was replaced",
+    );
+    await inNotes("umount disk");
     // The shell stays in the directory throughout.
     const said = await inNotes(`fleetctl exec notes-web -- sh -c 'echo new >/app/rows'\n${GO_BACK}
       cat rows; docker compose exec -T web cat /app/rows`);

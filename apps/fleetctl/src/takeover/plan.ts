@@ -12,6 +12,7 @@ import { restartsAlways } from "./inventory.ts";
 import { type Changes, explainLooseFiles, listLooseFiles, readChanges, selectNewLines } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkDockerAddresses } from "./named-addresses.ts";
+import { checkDockerMounts } from "./replaced-mounts.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
@@ -35,6 +36,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   const awaited = await planBootOrder(situation, findings);
   const data = await planData(situation, findings);
   await checkHostPaths(situation, findings);
+  await checkDockerMounts(situation, findings);
   await checkLooseFiles(situation, findings);
   await checkDockerHostNames(situation, findings);
   await checkGateways(situation, findings);

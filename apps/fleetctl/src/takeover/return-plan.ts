@@ -20,6 +20,7 @@ import { isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair }
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
+import { checkOwnMounts } from "./replaced-mounts.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSentFiles } from "./sent-files.ts";
 import { checkSettings } from "./settings.ts";
@@ -91,6 +92,8 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const isIngress = ingress.machines.some(({ name }) => name === site.machine.name);
   const here = units.filter(({ machineID }) => machineID === site.machine.id);
   await checkBusyPorts(comparison, { services: all, units: here, isIngress }, findings);
+  const own = here.filter((unit) => services.some(({ name }) => unit.name.startsWith(`${name}@`)));
+  await checkOwnMounts(own, situation.forgetData, findings);
   const leaving = planned.map(({ from, link }) => link ?? from);
   const replaced = site.address === undefined ? planned.map(({ to }) => to) : [];
   checkSharedPaths(services, units, [...leaving, ...replaced], situation.forgetData, findings);

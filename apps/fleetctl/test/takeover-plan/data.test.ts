@@ -77,10 +77,13 @@ describe.skipIf(process.platform !== "linux")("the plan for data that is copied 
   it("refuses a directory or a file that is no longer the one that the container has", async () => {
     // This process stands for the container, since its /proc is a mount point.
     const mountAtProc = (source: string) => plan({ pid: process.pid, mounts: [mountOf(source, "/proc")] }, []);
-    await expect(mountAtProc(`${root}/uploads`)).rejects.toThrow("was replaced after Docker had mounted it");
-    await expect(mountAtProc(`${root}/site.conf`)).rejects.toThrow("was replaced after Docker had mounted it");
+    await expect(mountAtProc(`${root}/uploads`)).rejects.toThrow("was replaced after shop-web-1 had mounted it");
+    await expect(mountAtProc(`${root}/site.conf`)).rejects.toThrow("was replaced after shop-web-1 had mounted it");
     const bound = mountOf("bound", "/proc", { source: `${root}/uploads` });
     await expect(plan({ pid: process.pid, mounts: [bound] }, [])).rejects.toThrow("/uploads was replaced");
+    const mountAtLink = (source: string) => plan({ pid: process.pid, mounts: [mountOf(source, "/tmp/link")] }, []);
+    await expect(mountAtLink(`${root}/uploads`)).rejects.toThrow("/uploads was replaced");
+    await expect(mountAtLink("/proc")).resolves.toMatchObject({ copies: [] });
     await expect(mountAtProc("/proc")).resolves.toMatchObject({ copies: [] });
   });
 
