@@ -2,7 +2,7 @@ import { cp, mkdir, rm, utimes, writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
 import { THIS_MACHINE } from "./computer.ts";
-import { isDockerNewer, keepsDockerData, listUntouched, readFingerprints } from "./newer-data.ts";
+import { isDockerNewer, keepsDockerData, readFingerprints } from "./newer-data.ts";
 import { remember, type TakeoverRecord } from "./record.ts";
 import { containerOf } from "./testing.ts";
 
@@ -45,14 +45,6 @@ describe.skipIf(!isLinux).each(["switched", "returning"] as const)("in the phase
     expect(await isDockerNewer(THIS_MACHINE, record, RECREATED)).toBe(false);
     await cp(ours, theirs, { recursive: true, preserveTimestamps: true });
     expect(await isDockerNewer(THIS_MACHINE, record, RECREATED)).toBe(false);
-  });
-
-  it("counts as the original of a finished takeover only until it changes", async () => {
-    const copies = [{ name: "/srv/data", from: theirs, to: ours, isFile: false }];
-    const done = { ...record, phase: "done", copies } as const;
-    expect(await listUntouched(THIS_MACHINE, done)).toEqual([ours]);
-    await writeFile(`${theirs}/upload`, "of another program");
-    expect(await listUntouched(THIS_MACHINE, done)).toEqual([]);
   });
 
   it("is kept or replaced only as the user chooses", async () => {

@@ -51,14 +51,6 @@ export async function listChanged(docker: Computer, record: TakeoverRecord): Pro
   return changed;
 }
 
-/** Returns our paths of those of the host's directories whose originals are still as the takeover has left them. */
-export async function listUntouched(docker: Computer, record: TakeoverRecord): Promise<string[]> {
-  const copies = record.copies.filter(({ name }) => name.startsWith("/"));
-  const changed = await listChanged(docker, { ...record, copies });
-  const untouched = copies.filter(({ to }) => !changed.some(({ from }) => from === to));
-  return untouched.map(({ to, link }) => link ?? to);
-}
-
 /**
  * Reports whether the user gives an unfinished takeover or way back up, so that nothing is copied to Docker.
  * @throws CommandError if both sides may have newer data, and the user has not chosen

@@ -118,17 +118,19 @@ const staysApart = ({ docker, forgetData }: Return, pair: Pair): boolean =>
 
 /** A directory that the takeover has not copied, or that has changed since, may have newer files on either side. */
 export async function checkOwnFiles(
-  { site, copied, forgetData }: Pick<Return, "site" | "copied" | "forgetData">,
+  { site, copied, changed, forgetData }: Pick<Return, "site" | "copied" | "changed" | "forgetData">,
   { name, ofDocker, ofKeelson }: Pair,
   findings: Findings,
 ): Promise<void> {
   const isVolume = !name.startsWith("/");
-  if (isVolume || copied.some((path) => isWithin(ofKeelson, path)) || forgetData.includes(name)) return;
-  if (!hasFiles(await probe(site.docker, ofDocker))) return;
+  const theirs = await probe(site.docker, ofDocker);
+  if (!hasFiles(theirs) || forgetData.includes(name)) return;
+  const wasOutdated = isVolume || copied.some((path) => isWithin(ofKeelson, path));
+  if (wasOutdated && !changed.some((path) => isWithin(theirs.path, path))) return;
   if (await hasSameFiles(site.docker, ofDocker, ofKeelson, { isBulk: true })) return;
   const apart = `. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))} instead`;
   findings.refuse(
-    `${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}${site.address === undefined ? "" : apart}`,
+    `the cluster's ${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}${site.address === undefined ? "" : apart}`,
   );
 }
 

@@ -39,6 +39,8 @@ export interface Return extends Omit<Comparison, "replicas"> {
   readonly earlier: readonly Copy[];
   /** The volumes of the takeover, including those that it has found in place. */
   readonly takenOver: readonly string[];
-  /** Those of them that it has copied from directories of the host, in which nothing has changed since. */
+  /** Those of them that it has filled with Docker's data. */
   readonly copied: readonly string[];
+  /** Docker's paths of the copies whose originals have changed since. */
+  readonly changed: readonly string[];
 }

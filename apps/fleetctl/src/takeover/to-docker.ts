@@ -8,7 +8,7 @@ import { formatComposeUp } from "./compose-command.ts";
 import { checkLayers } from "./deployed-layers.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, giveUp, handBack } from "./hand-back.ts";
-import { isDockerNewer, keepsDockerData, listUntouched } from "./newer-data.ts";
+import { isDockerNewer, keepsDockerData, listChanged } from "./newer-data.ts";
 import { readRecord, type TakeoverRecord } from "./record.ts";
 import { planReturn } from "./return-plan.ts";
 import { lockMachine, openSite, readDockerProject } from "./site.ts";
@@ -48,7 +48,8 @@ export async function returnToDocker(
   else {
     const earlier = before?.phase === "returning" ? before.copies : [];
     const takenOver = before?.paths ?? [];
-    const copied = before === undefined || isRepeated ? [] : await listUntouched(site.docker, before);
+    const copied = isRepeated ? [] : (before?.copies ?? []).map(({ to, link }) => link ?? to);
+    const changed = before?.phase === "done" ? await listChanged(site.docker, before) : [];
     const situation = {
       context,
       options,
@@ -60,6 +61,7 @@ export async function returnToDocker(
       earlier,
       takenOver,
       copied,
+      changed: changed.map(({ to }) => to),
       forgetData,
     };
     const record: TakeoverRecord = {

@@ -151,9 +151,9 @@ describe.skipIf(process.platform !== "linux")("the plan on the way back", () => 
 
   it("refuses to replace a directory that has not come from Docker, unless it has the same files", async () => {
     const pair = { name: `${root}/uploads`, ofDocker: `${root}/uploads`, ofKeelson: `${root}/copy` };
-    const listProblems = async (copied: readonly string[]) => {
+    const listProblems = async (copied: readonly string[], changed: readonly string[] = []) => {
       const findings = new Findings();
-      await checkOwnFiles({ ...describeSituation({}, []), copied }, pair, findings);
+      await checkOwnFiles({ ...describeSituation({}, []), copied, changed }, pair, findings);
       return findings.problems;
     };
     await write("copy/photo", "data");
@@ -161,6 +161,7 @@ describe.skipIf(process.platform !== "linux")("the plan on the way back", () => 
     await write("uploads/dump", "written by a job");
     expect(await listProblems([])).toEqual([expect.stringContaining("has other files that may be newer")]);
     expect(await listProblems([pair.ofKeelson])).toEqual([]);
+    expect(await listProblems([pair.ofKeelson], [pair.ofDocker])).toHaveLength(1);
   });
 
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {
