@@ -84,8 +84,10 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
     const to = await probeVolume(ofKeelson);
     const isMounted = docker.containers.some((one) => one.isRunning && one.mounts.some((m) => m.source === ofDocker));
     const isUsedInPlace = site.address === undefined ? from.path === to.path : isOnlyRead(pair, docker.containers);
+    if (ofKeelson.includes("$"))
+      findings.refuse(`${name} has $ in its path, with which Keelson cannot copy or back it up. Rename it first`);
     // Docker creates a missing directory when it first starts a container.
-    if (from.kind === "missing" && (isMounted || to.kind !== "missing"))
+    else if (from.kind === "missing" && (isMounted || to.kind !== "missing"))
       findings.refuse(`${name} was moved or deleted after Docker had mounted it. Put it back`);
     else if (isUsedInPlace) inPlace.push(pair);
     else if (from.kind === "other") findings.refuse(`${name} is neither a directory nor a file. Remove its mount`);

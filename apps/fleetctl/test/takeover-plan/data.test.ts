@@ -87,6 +87,11 @@ describe.skipIf(process.platform !== "linux")("the plan for data that is copied 
     await expect(mountAtProc("/proc")).resolves.toMatchObject({ copies: [] });
   });
 
+  it("refuses a path that the cluster cannot back up, before Docker's containers stop", async () => {
+    const mounts = [mountOf(`${root}/a$b`, "/data")];
+    await expect(plan({ mounts }, [dataAt("/data", "a$$b")])).rejects.toThrow("has $ in its path");
+  });
+
   it("refuses a directory in memory that nothing creates at the next boot", async () => {
     await using directory = await mkdtempDisposable("/dev/shm/takeover-");
     const { path } = directory;
