@@ -6,7 +6,7 @@ import { containerMounts, parseUnitName, type UnitOption } from "@keelson/unit";
 import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
-import { isInDataRoot } from "./inventory.ts";
+import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { isOfSystem } from "./same-files.ts";
@@ -35,7 +35,7 @@ interface Running {
 
 async function listMountPoints(computer: Computer, pid: number | "self"): Promise<string[]> {
   const table = await computer.run('cat "/proc/$1/mountinfo" 2>/dev/null || :', [String(pid)]);
-  return [...new Set(parseMountTable(table).map(({ mount }) => mount))];
+  return parseMountTable(table).map(({ mount }) => mount);
 }
 
 /** Returns the paths at which a process has other files than the server: a mount's source, or a disk inside it. */
@@ -55,7 +55,7 @@ async function listReplaced(computer: Computer, pid: number, source: string, tar
   if (isOfSystem(path)) return [];
   const disks = (await listMountPoints(computer, "self")).filter((one) => isBelow(one, path));
   const inner = points.filter((one) => isBelow(one, point));
-  const parts = disks.map((disk) => disk.slice(path.length));
+  const parts = [...new Set(disks)].map((disk) => disk.slice(path.length));
   const uncovered = parts.filter((part) => !inner.some((one) => isWithin(point + part, one)));
   const inside = await computer.run(
     COMPARE,
@@ -79,7 +79,20 @@ export async function checkDockerMounts({ site, docker, replicas, forgetData }: 
     const mounts = container.mounts.flatMap(({ source, target, isWritable }) =>
       source !== undefined && isWritable && !isInDataRoot(source) ? { source, target } : [],
     );
-    if (pid !== undefined) await check(site.docker, { name, pid, mounts }, forgetData, findings);
+    if (pid === undefined) continue;
+    await check(site.docker, { name, pid, mounts }, forgetData, findings);
+    checkLateDisks(container, await listMountPoints(site.docker, pid), findings);
+  }
+}
+
+/** A disk that arrives later lands on top of a volume with `o: bind`. Docker unmounts it when the container stops. */
+export function checkLateDisks({ name, mounts }: DockerContainer, points: readonly string[], findings: Findings): void {
+  for (const { source, target, isVolume } of mounts) {
+    const isBound = isVolume && source !== undefined && !isInDataRoot(source);
+    if (isBound && points.filter((point) => point === target).length > 1)
+      findings.refuse(
+        `a disk was mounted at ${source} after ${name} had started, and Docker will unmount it when that container stops. Run docker compose stop, mount the disk again, and repeat the command`,
+      );
   }
 }
 
