@@ -36,6 +36,12 @@ export interface InspectedContainer {
   readonly HostConfig: {
     readonly RestartPolicy: { readonly Name: string; readonly MaximumRetryCount: number };
     readonly PortBindings?: Bindings;
+    /** Each has the form `/TARGET:/OWN/ALIAS`. */
+    readonly Links?: readonly string[] | null;
+    /** These may have the form `container:ID` or `container:NAME`. */
+    readonly NetworkMode?: string;
+    readonly PidMode?: string;
+    readonly IpcMode?: string;
   };
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, unknown>> | null; readonly Ports?: Bindings };
   readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string; RW: boolean }[] | null;

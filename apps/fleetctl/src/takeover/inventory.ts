@@ -73,6 +73,8 @@ export interface DockerContainer {
   readonly usesHostNetwork: boolean;
   /** The networks in which it finds other containers by name. */
   readonly networks: readonly string[];
+  /** The names or IDs of the containers to which it has links, or whose namespaces it shares. */
+  readonly peers?: readonly string[];
   /** All networks that give it an address. */
   readonly attachments: readonly DockerNetwork[];
 }
@@ -160,6 +162,12 @@ function listPorts({ State, HostConfig, NetworkSettings }: InspectedContainer, u
   return ports;
 }
 
+function listPeers({ HostConfig: { Links, NetworkMode, PidMode, IpcMode } }: InspectedContainer): string[] {
+  const linked = (Links ?? []).map((link) => /^\/?([^:]+)/.exec(link)?.[1]);
+  const shared = [NetworkMode, PidMode, IpcMode].map((mode = "") => /^container:(.+)/.exec(mode)?.[1]);
+  return [...linked, ...shared].filter((peer) => peer !== undefined);
+}
+
 function describeContainer(
   found: InspectedContainer,
   volumes: readonly InspectedVolume[],
@@ -194,6 +202,7 @@ function describeContainer(
     ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
     usesHostNetwork: "host" in (found.NetworkSettings.Networks ?? {}),
     networks: joined.filter((name) => name !== "bridge"),
+    peers: listPeers(found),
     attachments,
     mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => {
       const volume = volumes.find((one) => one.Name === Name);

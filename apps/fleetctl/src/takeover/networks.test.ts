@@ -42,3 +42,16 @@ it.each<[string, Side<DockerNetwork>, Side<Membership>]>([
 ])("refuses: %s", (message, theirs, ours) => {
   expect(check(theirs, ours)).toContain(message);
 });
+
+it.for<[string[], string[], string[], number]>([
+  [["other-db-1"], [], [], 1],
+  [[], ["web"], [], 1],
+  [["shop-cache-1"], ["elsewhere"], [], 0],
+  [["other-db-1"], [], ["other-db-1:links"], 0],
+])("with links to %j, links from outside to %j and the consent %j, refuses %i", ([own, theirs, forgetData, count]) => {
+  const containers = [containerOf("web", { peers: own })];
+  const others = [containerOf("db", { name: "other-db-1", peers: theirs })];
+  const findings = new Findings();
+  checkNetworks({ docker: { containers, others }, replicas: [], forgetData } as unknown as Situation, findings);
+  expect(findings.problems).toHaveLength(count);
+});

@@ -1,16 +1,19 @@
 // Checks that each container reaches the same containers and hosts after a takeover.
 import type { Findings } from "./findings.ts";
+import type { DockerContainer } from "./inventory.ts";
 import { listNeighbours, listSuccessions, type Succession } from "./matching.ts";
 import type { NewReplica } from "./replicas.ts";
 import type { Situation } from "./situation.ts";
 
 type Member = Succession<NewReplica>;
 
-export function checkNetworks({ docker, replicas }: Situation, findings: Findings): void {
+export function checkNetworks(situation: Situation, findings: Findings): void {
+  const { docker, replicas } = situation;
   for (const { container, network, other } of listNeighbours(docker.containers, docker.others))
     findings.refuse(
       `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
     );
+  checkPeers(situation, findings);
   const moving = listSuccessions(replicas, docker.containers);
   for (const { container } of moving)
     for (const { name, driver } of container.attachments.filter((network) => network.driver !== "bridge"))
@@ -22,6 +25,20 @@ export function checkNetworks({ docker, replicas }: Situation, findings: Finding
   for (const [i, member] of members.entries()) {
     checkInternal(member, members, findings);
     for (const other of members.slice(i + 1)) checkPair(member, other, findings);
+  }
+}
+
+/** On Docker's default bridge, containers find each other through links. Others borrow a container's network. */
+function checkPeers({ docker, forgetData }: Situation, findings: Findings): void {
+  const needs = ({ peers = [] }: DockerContainer, { id, name }: DockerContainer) =>
+    peers.includes(id) || peers.includes(name);
+  for (const other of docker.others.filter(({ isRunning, restart }) => isRunning || restart === "always")) {
+    const consent = `${other.name}:links`;
+    const own = docker.containers.find((one) => needs(one, other) || needs(other, one));
+    if (own !== undefined && !forgetData.includes(consent))
+      findings.refuse(
+        `${own.name} is linked to ${other.name}, which would stay with Docker and lose that connection. Add it to this project, or connect the two through a published port. If they do not need each other, add --forget-data ${consent}`,
+      );
   }
 }
 
