@@ -111,6 +111,11 @@ export class Node {
     this.origin.report.warn(this.origin, `${this.origin.key} ${text}`);
   }
 
+  /** Warns that requests which a proxy has served would no longer arrive. */
+  warnOfLoss(text: string): undefined {
+    this.origin.report.warnOfLoss(this.origin, `${this.origin.key} ${text}`);
+  }
+
   /** Warns in every deploy that the value may let strangers in, or lose data. An edit must be able to end that. */
   warnOfRisk(text: string): undefined {
     this.origin.report.warnOfRisk(this.origin, `${this.origin.key} ${text}`);

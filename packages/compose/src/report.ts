@@ -16,6 +16,8 @@ export class Report {
   readonly warnings = new Set<string>();
   /** The warnings that the files may let strangers in, or lose data. Every deploy repeats them. */
   readonly risks = new Set<string>();
+  /** The warnings that requests which a proxy has served would no longer arrive. A takeover refuses them. */
+  readonly losses = new Set<string>();
   /** The keys that are left out without harm, by their warnings. */
   readonly #omissions = new Map<string, string>();
 
@@ -40,6 +42,12 @@ export class Report {
     const warning = `${path}:${line}: ${text}`;
     this.warnings.add(warning);
     this.risks.add(warning);
+  }
+
+  warnOfLoss({ path, line }: Place, text: string): undefined {
+    const warning = `${path}:${line}: ${text}`;
+    this.warnings.add(warning);
+    this.losses.add(warning);
   }
 
   /** Warns of a key whose omission changes neither access nor data. */

@@ -141,6 +141,7 @@ export class Takeover {
       const services = await adopt(switched.paths);
       return await (flags.isDryRun ? steps.start(services) : this.#start(switched, services, steps));
     }
+    const ingress = await context.services.call("getIngress", {});
     const situation: Situation = {
       site,
       project,
@@ -149,6 +150,7 @@ export class Takeover {
       volumes: (await context.services.call("listVolumes", {})).volumes,
       forgetData: flags.forgetData ?? [],
       skipsBackup: flags.skipsBackup,
+      hasCertificates: ingress.acme !== undefined || ingress.certificates.length > 0,
     };
     const plan = await planTakeover(situation);
     const transfer = new Transfer(site.docker, THIS_MACHINE, plan.copies);

@@ -12,6 +12,7 @@ import { restartsAlways } from "./inventory.ts";
 import { type Changes, explainLooseFiles, listLooseFiles, readChanges, selectNewLines } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkDockerAddresses } from "./named-addresses.ts";
+import { checkProxies } from "./proxies.ts";
 import { checkDockerMounts } from "./replaced-mounts.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
@@ -44,6 +45,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   checkInternalNetworks(situation, findings);
   checkFileServers(situation, findings);
   await checkAccess(situation, findings);
+  await checkProxies(situation, findings);
   findings.check();
   return { ...data, awaited, steps: findings.steps };
 }

@@ -17,13 +17,17 @@ export function listSecretsAndConfigs({ root, services }: Project, service: stri
 }
 
 /** Returns the paths here of a service's read-only mounts, secrets and configs, by their paths in the container. */
-export function listReadFiles(project: Project, service: string): Map<string, string> {
+export function listReadFiles(
+  project: Project,
+  service: string,
+  { includesWritable = false } = {},
+): Map<string, string> {
   const files = new Map<string, string>();
   for (const mount of project.services.get(service)?.peek("volumes")?.items ?? []) {
     const source = mount.peek("source");
     const target = mount.peek("target")?.text;
-    const isReadOnlyBind = mount.peek("type")?.text === "bind" && mount.peek("read_only")?.isTrue === true;
-    if (source === undefined || target === undefined || !isReadOnlyBind) continue;
+    if (source === undefined || target === undefined || mount.peek("type")?.text !== "bind") continue;
+    if (!includesWritable && mount.peek("read_only")?.isTrue !== true) continue;
     const path = source.text.startsWith("~")
       ? (project.lookup("HOME") ?? "/root") + source.text.slice(1)
       : source.filePath;

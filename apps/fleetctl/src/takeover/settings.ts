@@ -6,15 +6,13 @@ import { listRetargetedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
 import { type Process, qualifyHostName } from "./inspected.ts";
 import type { DockerContainer } from "./inventory.ts";
-import { listSuccessions } from "./matching.ts";
+import { listTranslated } from "./proxies.ts";
 import { inspectImage } from "./running-images.ts";
 import type { Comparison, Service } from "./situation.ts";
 
-export async function checkSettings(
-  { site, project, docker, replicas }: Comparison,
-  findings: Findings,
-): Promise<void> {
-  for (const { container } of listSuccessions(replicas, docker.containers)) {
+export async function checkSettings(comparison: Comparison, findings: Findings): Promise<void> {
+  const { site, project } = comparison;
+  for (const container of listTranslated(comparison)) {
     const { name, process, imageId } = container;
     for (const file of listUnreadFiles(project, container, site.address !== undefined))
       findings.refuse(`Docker has started ${name} with ${file}, which this command does not read. Name that file, too`);

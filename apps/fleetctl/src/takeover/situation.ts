@@ -25,6 +25,8 @@ export interface Situation extends Comparison {
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
   readonly skipsBackup?: boolean;
+  /** Whether the ingress has certificates, or gets them with ACME. */
+  readonly hasCertificates?: boolean;
 }
 
 /** Everything from which the way back is planned. */

@@ -8,6 +8,7 @@ import { listClosedPorts } from "./file-ports.ts";
 import type { Findings } from "./findings.ts";
 import { hasStarted } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
+import { listTranslated } from "./proxies.ts";
 import { listSecretsAndConfigs } from "./read-files.ts";
 import type { Comparison } from "./situation.ts";
 
@@ -27,8 +28,8 @@ function listInlineFiles(project: Project, service: string): Map<string, string>
 
 /** Refuses a container whose copy of a secret or a config differs from the files. It may hold a revoked password. */
 export async function checkInlineFiles(comparison: Comparison, findings: Findings): Promise<void> {
-  const { site, project, docker, replicas, forgetData } = comparison;
-  for (const { container } of listSuccessions(replicas, docker.containers)) {
+  const { site, project, forgetData } = comparison;
+  for (const container of listTranslated(comparison)) {
     const { id, name, service } = container;
     const consent = `${name}:secrets`;
     if (forgetData.includes(consent)) continue;

@@ -88,7 +88,9 @@ function readOtherRouters(labels: Labels, provider: "docker" | "file", context: 
   return [...groupLabels(labels, provider === "file" ? "http.routers" : ROUTERS).values()].flatMap((options) => {
     const routes = readRouter({ options, provider, isOwn: false }, context);
     if (options.get("service")?.text !== "api@internal" && routes.some(({ target }) => target === "elsewhere"))
-      options.get("rule")?.warn("has no effect: only the routers in the labels of deployed services are translated");
+      options
+        .get("rule")
+        ?.warnOfLoss("has no effect: only the routers in the labels of deployed services are translated");
     return routes;
   });
 }
@@ -123,7 +125,7 @@ function readService(out: Output, labels: Labels, context: Context): Route[] {
     const node = options.get("entrypoints") ?? options.get("rule");
     const text = "has no entry point that is open to everybody on port 80 or 443";
     // An unknown entry point of another project's Traefik may be public, and its router may be the one with the password.
-    if (isPublished && context.entryPoints !== undefined) node?.warn(`${text}, so the router is left out`);
+    if (isPublished && context.entryPoints !== undefined) node?.warnOfLoss(`${text}, so the router is left out`);
     else
       node?.refuse(
         `${text}, as the ingress is: name one that Traefik publishes there, or write Host and AllowIP in x-fleet`,
