@@ -23,8 +23,9 @@ export function listTranslated(comparison: Comparison): DockerContainer[] {
 
 export async function checkProxies(situation: Situation, findings: Findings): Promise<void> {
   checkWarnings(situation, findings);
+  await checkProxyFiles(situation, findings);
   for (const proxy of listProxies(situation)) {
-    await checkFiles(situation, proxy, findings);
+    await checkAuthority(situation, proxy, findings);
     checkHttps(situation, proxy, findings);
     checkOtherSites(situation, proxy, findings);
   }
@@ -38,21 +39,27 @@ function checkWarnings({ project, forgetData }: Situation, findings: Findings): 
     findings.refuse(`${warning}. To take the project over as it is, add --forget-data ${consent}`);
 }
 
-async function checkFiles(situation: Situation, { name, service, mounts }: DockerContainer, findings: Findings) {
-  const { site, project } = situation;
-  const ours = listReadFiles(project, service, { includesWritable: true });
-  for (const { source, target, isVolume } of mounts) {
-    if (source === undefined || isOfSystem(source) || isOfSystem(target)) continue;
-    const path = ours.get(target);
-    if (path !== undefined) await checkSame(situation, source, path, findings);
-    else if (!isVolume)
-      findings.refuse(`${name} mounts ${source}, but the file does not. Add that mount, or run docker compose up -d`);
-    // The translation cannot look into a volume.
-    else if (target === "/etc/nginx/certs" && (await site.docker.run(FIND_AUTHORITY, [source])) !== "")
-      findings.refuse(
-        `${name} has a CA for client certificates in ${source}, which the ingress does not check. Write BasicAuth or AllowIP in the x-fleet of each service that needs it, and remove that CA`,
-      );
+/** Refuses in both directions if a proxy has other files than those here. They may contain a revoked password. */
+export async function checkProxyFiles(comparison: Comparison, findings: Findings): Promise<void> {
+  for (const { name, service, mounts } of listProxies(comparison)) {
+    const ours = listReadFiles(comparison.project, service, { includesWritable: true });
+    for (const { source, target, isVolume } of mounts) {
+      if (source === undefined || isVolume || isOfSystem(source) || isOfSystem(target)) continue;
+      const path = ours.get(target);
+      if (path !== undefined) await checkSame(comparison, source, path, findings);
+      else
+        findings.refuse(`${name} mounts ${source}, but the file does not. Add that mount, or recreate the container`);
+    }
   }
+}
+
+/** The translation cannot look into a volume. */
+async function checkAuthority({ site }: Situation, { name, mounts }: DockerContainer, findings: Findings) {
+  const source = mounts.find(({ target, isVolume }) => isVolume && target === "/etc/nginx/certs")?.source;
+  if (source !== undefined && (await site.docker.run(FIND_AUTHORITY, [source])) !== "")
+    findings.refuse(
+      `${name} has a CA for client certificates in ${source}, which the ingress does not check. Write BasicAuth or AllowIP in the x-fleet of each service that needs it, and remove that CA`,
+    );
 }
 
 function checkHttps({ hasCertificates, forgetData }: Situation, proxy: DockerContainer, findings: Findings): void {

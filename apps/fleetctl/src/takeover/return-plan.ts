@@ -20,6 +20,7 @@ import { isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair }
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
+import { checkProxyFiles } from "./proxies.ts";
 import { checkOwnMounts } from "./replaced-mounts.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSentFiles } from "./sent-files.ts";
@@ -81,6 +82,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkInlineFiles(comparison, findings);
   await checkReadFiles(comparison, pairs, findings);
   await checkSentFiles(comparison, findings);
+  await checkProxyFiles(comparison, findings);
   await checkProjectFiles(comparison, planned, findings);
   checkVolumeNames(comparison, findings);
   checkFileServers(comparison, findings);
