@@ -9,6 +9,7 @@ export {
 } from "./read/project.ts";
 export { ComposeError } from "./report.ts";
 export { locateCopy } from "./translate/copies.ts";
+export { findDockerTools } from "./translate/ingress/docker-tools.ts";
 export { GUARD_KEYS } from "./translate/ingress/guard.ts";
 export { describeNetwork } from "./translate/membership.ts";
 export { nameAnonymousVolume, nameVolume, OF_MACHINE } from "./translate/mount.ts";

@@ -1,5 +1,6 @@
 // The ingress replaces a proxy that is left out, and takes its settings from the files here. So those files must be the
 // ones that the proxy has, and the ingress must be able to serve all of its sites.
+import { findDockerTools } from "@keelson/compose";
 import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
@@ -9,9 +10,10 @@ import type { Comparison, Situation } from "./situation.ts";
 
 const FIND_AUTHORITY = `find -H "$1" '(' -name ca.crt -o -name '*.ca.crt' ')' -print -quit 2>/dev/null || :`;
 
-/** Returns the containers that are left out, and that take connections. */
+/** Returns the containers that the cluster leaves out, and that take connections. */
 function listProxies({ project, docker }: Comparison): DockerContainer[] {
-  const tools = docker.containers.filter(({ service, isOneOff }) => project.leftOut.has(service) && !isOneOff);
+  const keys = findDockerTools(project);
+  const tools = docker.containers.filter(({ service, isOneOff }) => keys.has(service) && !isOneOff);
   return tools.filter(({ ports, usesHostNetwork }) => ports.length > 0 || usesHostNetwork);
 }
 

@@ -2,7 +2,7 @@ import { leaveOutDockerTools, translateProject } from "@keelson/compose";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Findings } from "../../src/takeover/findings.ts";
 import type { DockerContainer } from "../../src/takeover/inventory.ts";
-import { checkProxies, listTranslated } from "../../src/takeover/proxies.ts";
+import { checkProxies, checkProxyFiles, listTranslated } from "../../src/takeover/proxies.ts";
 import type { Situation } from "../../src/takeover/situation.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
 import { createProject, describeSituation, openProject, root, server, write } from "./fixture.ts";
@@ -48,6 +48,15 @@ describe.skipIf(process.platform !== "linux")("the plan for a proxy that is left
     const mounts = [mountOf(`${root}/old/certs`, "/etc/nginx/certs")];
     expect(await listProblems(await describeSite(["./certs:/etc/nginx/certs"], { mounts }))).toContain("differs from");
     expect(await listProblems(await describeSite([], { mounts }))).toContain("but the file does not");
+  });
+
+  it("compares its files on the way back, which reads the project with all of its services", async () => {
+    await write("old/vhost.d/shop.example", "allow all;");
+    const mounts = [mountOf(`${root}/old/vhost.d`, "/etc/nginx/vhost.d")];
+    const situation = await describeSite(["./vhost.d:/etc/nginx/vhost.d"], { mounts });
+    const findings = new Findings();
+    await checkProxyFiles({ ...situation, project: openProject() }, findings);
+    expect(findings.problems).toEqual([expect.stringContaining("differs from")]);
   });
 
   it("finds a CA for client certificates in a volume", async () => {
