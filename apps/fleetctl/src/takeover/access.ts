@@ -9,6 +9,7 @@ import { THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import {
   checkDockerChain,
+  checkFragileRules,
   checkIpv6Clients,
   checkRestrictions,
   checkUnevenRules,
@@ -50,7 +51,8 @@ export async function checkAccess(situation: Situation, findings: Findings): Pro
   if (exposed !== undefined) checkDockerChain(theirs, exposed, findings);
   const attached = moving.flatMap(({ attachments }) => attachments);
   checkUnevenRules(situation, theirs, ours, attached, findings);
-  if (!isElsewhere || !moving.some(isPublic)) return;
+  if (!isElsewhere && exposed !== undefined) checkFragileRules(situation, theirs, findings);
+  if (!isElsewhere || exposed === undefined) return;
   checkRestrictions(situation, theirs, ours, findings);
   const ipv6Ports = replicas.flatMap((replica) => replica.ipv6Ports);
   checkIpv6Clients(theirs, ours, ipv6Ports, findings);
@@ -114,7 +116,8 @@ export async function checkReturningPorts(
   if (listGuards(ours.rules).length > 0) checkDockerChain(theirs, exposed, findings);
   const attached = containers.flatMap(({ attachments }) => attachments);
   checkUnevenRules(parties, ours, theirs, attached, findings);
-  if (site.address !== undefined) {
+  if (site.address === undefined) checkFragileRules(parties, ours, findings);
+  else {
     checkRestrictions(parties, ours, theirs, findings);
     const open = containers
       .flatMap(({ ports }) => ports)

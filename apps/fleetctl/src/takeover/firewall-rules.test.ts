@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import {
   admitsEverybody,
   hasDockerChain,
+  listFragileRules,
   listGuards,
   listOtherGuards,
   listUnevenRules,
@@ -63,10 +64,12 @@ it.for<[string, string, number]>([
   ["inet filter", 'oifname "br-*" drop', 1],
   ["inet filter", 'iifname { "br-*", "rkt*" } accept', 0],
   ["inet filter", "ip daddr 172.18.0.2-172.18.0.9 drop", 1],
-  ["ip filter", 'oifname "br-*" drop', 0],
+  ["ip filter", 'oifname "br-*" drop', 1],
+  ["ip mangle", 'oifname "br-*" drop', 0],
 ])("finds in the table %s with %s %i rules that apply only to Docker", ([table, rule, count]) => {
   const text = `table ${table} {\n\tchain forward {\n\t\t${rule}\n\t}\n}\n`;
-  expect(listUnevenRules(readNftablesRules(text), [NETWORK])).toHaveLength(count);
+  const iptables = "*filter\n:FORWARD DROP [0:0]\n*mangle\n:forward - [0:0]\n";
+  expect(listUnevenRules(readNftablesRules(text, iptables), [NETWORK])).toHaveLength(count);
 });
 
 const UFW_DOCKER = ["DOCKER-USER -j ufw-user-forward", "DOCKER-USER -d 172.16.0.0/12 -j deny", "deny -j DROP"];
@@ -110,6 +113,32 @@ it.for<[string[], string[]]>([
 it("counts a rule that drops packets before they are translated", () => {
   const rule = "-A PREROUTING ! -s 192.0.2.7/32 -p tcp -m tcp --dport 5432 -j DROP";
   expect(listOtherGuards(readIptablesRules(`${save()}*mangle\n${rule}\n`), [])).toEqual([
-    { chain: "PREROUTING", text: rule },
+    { table: "mangle", chain: "PREROUTING", text: rule },
   ]);
+});
+
+it("follows a rule into the administrator's own chains", () => {
+  const text = "*raw\n-A PREROUTING -j GUARD\n-A PREROUTING -j COUNT\n-A GUARD -j DROP\n*filter\n-A COUNT -j DROP\n";
+  expect(listOtherGuards(readIptablesRules(text), []).map((rule) => rule.text)).toEqual(["-A PREROUTING -j GUARD"]);
+});
+
+it.for<[string, string, boolean]>([
+  ["filter", "DOCKER ! -s 192.0.2.7/32 -i eth0 -j DROP", true],
+  ["filter", "DOCKER -i eth0 -p tcp -m tcp --dport 80 -j REJECT", true],
+  ["filter", "FORWARD ! -s 192.0.2.7/32 -p tcp -j DROP", true],
+  ["nat", "DOCKER -i eth0 -p tcp -m tcp --dport 80 -j RETURN", true],
+  ["nat", "PREROUTING -i eth0 -p tcp -m tcp --dport 80 -j RETURN", true],
+  ["raw", "PREROUTING ! -s 192.0.2.7/32 -j DROP", false],
+  ["filter", "FORWARD -m conntrack --ctstate INVALID -j DROP", false],
+  ["filter", "FORWARD -d 172.16.0.2/32 ! -i rkt+ -m conntrack ! --ctstate DNAT -j DROP", false],
+  ["filter", `DOCKER ! -i ${bridge} -o ${bridge} -j DROP`, false],
+  ["filter", `DOCKER-FORWARD -i ${bridge} -o ${bridge} -j DROP`, false],
+  ["filter", `DOCKER-ISOLATION-STAGE-1 ! -s 172.18.0.0/16 -o ${bridge} -j DROP`, false],
+  ["filter", `DOCKER-ISOLATION-STAGE-1 ! -d 172.18.0.0/16 -i ${bridge} -j DROP`, false],
+  ["filter", `DOCKER-ISOLATION-STAGE-2 -o ${bridge} -j DROP`, false],
+  ["filter", "DOCKER-ISOLATION-STAGE-2 -j RETURN", false],
+  ["nat", `DOCKER -i ${bridge} -j RETURN`, false],
+])("tells whether the rule in %s, %s, depends on Docker's own: %s", ([table, rule, isFragile]) => {
+  const rules = readIptablesRules(`*${table}\n-A ${rule}\n${save()}`);
+  expect(listFragileRules(rules)).toHaveLength(isFragile ? 1 : 0);
 });

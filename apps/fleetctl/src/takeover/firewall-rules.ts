@@ -6,15 +6,26 @@ import { describeNetworks, KEELSON } from "./sides.ts";
 export interface Rule {
   readonly chain: string;
   readonly text: string;
+  /** Set for a rule of iptables. */
+  readonly table?: string;
 }
 
 const JUMP = "-A FORWARD -j DOCKER-USER";
 /** A rule without conditions, behind which no other has an effect. */
 const LAST_RULE = /^-A \S+ -j (?:RETURN|ACCEPT|DROP|REJECT)(?: |$)/;
-/** Tables that iptables, Docker and Keelson write. */
-const FOREIGN_TABLE = /^(?:ip6? (?:filter|nat|raw|mangle|security|docker-bridges)|\w+ (?:fleet|keelson)\S*|ip6 .*)$/;
+/** Tables that Docker and Keelson write, and those for IPv6. */
+const FOREIGN_TABLE = /^(?:ip docker-bridges|\w+ (?:fleet|keelson)\S*|ip6 .*)$/;
+/** The rules with which Docker passes packets on, and those with which it keeps its networks apart. */
+const OF_DOCKER = [
+  / -j (?:ACCEPT|DNAT|DOCKER)/,
+  /^-A \S+(?: -i \S+)? -j RETURN$/,
+  /^-A \S+(?: (?:! )?-i \S+| ! -s \S+)? (?:! )?-o \S+ -j DROP$/,
+  /^-A \S+ ! -d \S+ -i \S+ -j DROP$/,
+];
 
 const removeComment = (line: string): string => line.replace(/ (?:-m comment --)?comment ("(?:\\.|[^"\\])*"|\S+)/, "");
+
+const isChainOfDocker = (chain: string): boolean => /^DOCKER(?:-(?!USER$)|$)/.test(chain);
 
 /** Reports whether forwarded packets pass the chain DOCKER-USER, as they do while Docker manages iptables. */
 export const hasDockerChain = (iptables: string): boolean => iptables.split("\n").includes(JUMP);
@@ -23,9 +34,10 @@ export const hasDockerChain = (iptables: string): boolean => iptables.split("\n"
 export const forwardsAll = (iptables: string): boolean =>
   !/^:FORWARD DROP|^-A FORWARD (?!.*-j ACCEPT$)/m.test(iptables);
 
-/** Reports whether a line of iptables-save is a rule of the kind that Docker or a CNI plugin writes. */
+/** Reports whether a line of iptables-save is a rule of the kind that Docker, Keelson or a CNI plugin writes. */
 function isGenerated(table: string, chain: string, line: string): boolean {
-  if (/^DOCKER(?!-USER$)/.test(chain) || chain.startsWith("CNI-")) return true;
+  if (isChainOfDocker(chain)) return OF_DOCKER.some((shape) => shape.test(line));
+  if (chain.startsWith("CNI-") || /^-A FORWARD -d \S+ ! -i rkt\+ .*-j DROP$/.test(line)) return true;
   if (table === "nat") return line.endsWith("-j MASQUERADE");
   return table === "raw" && /^-A PREROUTING -d \S+ ! -i \S+ .*-j DROP$/.test(line);
 }
@@ -40,17 +52,29 @@ export function readIptablesRules(text: string): Rule[] {
     if (line.startsWith("*")) table = line.slice(1);
     const chain = /^-A (\S+)/.exec(line)?.[1];
     if (chain === undefined || ended.has(`${table} ${chain}`)) continue;
-    const rule = { chain, text: removeComment(line) };
+    const rule = { table, chain, text: removeComment(line) };
     if (line !== JUMP && !isGenerated(table, chain, line)) rules.push(rule);
     if (line === JUMP || LAST_RULE.test(rule.text)) ended.add(`${table} ${chain}`);
   }
   return rules;
 }
 
+/** Returns the chains in the output of iptables-save, as nftables calls them. */
+function listIptablesChains(text: string): Set<string> {
+  const chains = new Set<string>();
+  let table = "";
+  for (const [, kind, name = ""] of text.matchAll(/^([*:])(\S+)/gm))
+    if (kind === "*") table = name;
+    else chains.add(`ip ${table} ${name}`);
+  return chains;
+}
+
 /**
  * Returns the administrator's rules, and the elements of their sets, in the output of `nft --stateless list ruleset`.
+ * @param iptables the output of iptables-save, whose chains are left out
  */
-export function readNftablesRules(text: string): Rule[] {
+export function readNftablesRules(text: string, iptables = ""): Rule[] {
+  const shown = listIptablesChains(iptables);
   const rules: Rule[] = [];
   let table = "";
   let chain = "";
@@ -58,7 +82,7 @@ export function readNftablesRules(text: string): Rule[] {
     const [, kind, name = ""] = /^(table|chain|set|map) (.*) \{$/.exec(line) ?? [];
     if (kind === "table") table = name;
     else if (kind !== undefined) chain = `${table} ${name}`;
-    else if (!FOREIGN_TABLE.test(table)) rules.push({ chain, text: removeComment(line) });
+    else if (!FOREIGN_TABLE.test(table) && !shown.has(chain)) rules.push({ chain, text: removeComment(line) });
   }
   return rules;
 }
@@ -104,9 +128,29 @@ export function listGuards(rules: readonly Rule[]): Rule[] {
   return rules.filter(({ chain, text }) => chains.has(chain) && text !== `-A ${chain} -j RETURN`);
 }
 
+/** Reports whether a rule of iptables drops packets, or leads to a chain that does. iptables allows no loops. */
+function mayDrop({ table, text }: Rule, rules: readonly Rule[]): boolean {
+  const target = / -[jg] (\S+)/.exec(text)?.[1];
+  if (target === "DROP" || target === "REJECT") return !/state invalid/i.test(text);
+  return rules.some((rule) => rule.table === table && rule.chain === target && mayDrop(rule, rules));
+}
+
+/**
+ * Returns the rules of iptables that depend on Docker's own: those inside its chains, and those that work only
+ * because they come before it.
+ */
+export function listFragileRules(rules: readonly Rule[]): Rule[] {
+  return rules.filter((rule) => {
+    const { table, chain, text } = rule;
+    if (table === "nat" && chain === "PREROUTING") return / -j (?:RETURN|ACCEPT)$/.test(text);
+    if (table === "filter" && chain === "FORWARD") return mayDrop(rule, rules);
+    return isChainOfDocker(chain) && !/ -j LOG\b/.test(text);
+  });
+}
+
 /** Returns the rules outside of DOCKER-USER that can keep clients from a published port. */
 export function listOtherGuards(iptables: readonly Rule[], nftables: readonly Rule[]): Rule[] {
-  const early = iptables.filter(({ text }) => /^-A (?:PREROUTING|FORWARD) .*-j (?:DROP|REJECT)/.test(text));
+  const early = iptables.filter((rule) => /^(?:PREROUTING|FORWARD)$/.test(rule.chain) && mayDrop(rule, iptables));
   const hooks = nftables.filter(({ text }) => /^type .* hook (?:prerouting|forward) /.test(text));
   const chains = new Set(hooks.map(({ chain }) => chain));
   // The loop also visits the chains that it adds.
@@ -122,7 +166,9 @@ export function listOtherGuards(iptables: readonly Rule[], nftables: readonly Ru
     const opening = findOpening(rule);
     return opening < 0 || (!hooks.includes(rule) && nftables.indexOf(rule) < opening);
   });
-  return [...early, ...guards].filter(({ text }) => !/state invalid/i.test(text));
+  return [...new Set([...early, ...listFragileRules(iptables), ...guards])].filter(
+    ({ text }) => !/state invalid/i.test(text),
+  );
 }
 
 /** Reports whether the rules in DOCKER-USER certainly admit every client to a TCP port. */

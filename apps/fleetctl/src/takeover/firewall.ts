@@ -6,6 +6,7 @@ import type { Findings } from "./findings.ts";
 import {
   forwardsAll,
   hasDockerChain,
+  listFragileRules,
   listGuards,
   listOtherGuards,
   listUnevenRules,
@@ -41,7 +42,7 @@ export function checkDockerChain({ computer, ip, nft }: Firewall, exposed: Docke
     );
 }
 
-const listRules = ({ rules, nft }: Firewall): Rule[] => [...rules, ...readNftablesRules(nft)];
+const listRules = ({ rules, nft, ip }: Firewall): Rule[] => [...rules, ...readNftablesRules(nft, ip)];
 
 const BY_PORT = "replace it with a rule that matches the published port, as -m conntrack --ctorigdstport 8080 does";
 
@@ -74,6 +75,15 @@ export function checkUnevenRules(
   }
 }
 
+/** On the same server, only DOCKER-USER is certain to come before the published ports of both sides. */
+export function checkFragileRules({ site, forgetData }: Parties, { rules }: Firewall, findings: Findings): void {
+  const consent = `${site.project}:rules`;
+  for (const { text } of forgetData.includes(consent) ? [] : listFragileRules(rules))
+    findings.refuse(
+      `the firewall rule "${text}" depends on its place among Docker's own rules, and may stop applying. If it decides who reaches a port, put it into the chain DOCKER-USER, and match the port with -m conntrack --ctorigdstport PORT. Otherwise add --forget-data ${consent}`,
+    );
+}
+
 /**
  * A firewall does not move with the application. Even the same rule can mean something else on another server, whose
  * interfaces, addresses and sets differ, so only the user can tell when the ports are protected there.
@@ -85,7 +95,7 @@ export function checkRestrictions(
   findings: Findings,
 ): void {
   const consent = `${site.project}:firewall`;
-  const guards = [...listGuards(from.rules), ...listOtherGuards(from.rules, readNftablesRules(from.nft))];
+  const guards = [...listGuards(from.rules), ...listOtherGuards(from.rules, readNftablesRules(from.nft, from.ip))];
   if (guards.length === 0 || forgetData.includes(consent)) return;
   findings.refuse(
     `these firewall rules guard the published ports on ${from.computer.name}, and do not come along: ${guards.map(({ text }) => text).join("; ")}. Restrict the ports on ${to.computer.name}, and have that restored at each boot. Use its own interfaces and addresses, and match each port with -m conntrack --ctorigdstport PORT, because the containers get other bridges and addresses. Then add --forget-data ${consent}`,
