@@ -1,32 +1,14 @@
-import { chmod, mkdir, mkdtempDisposable, readdir, realpath, symlink, utimes, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { readProject } from "@keelson/deploy";
-import { tempDir } from "@keelson/testkit";
-import { assert } from "@keelson/types";
+import { chmod, mkdir, readdir, symlink } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { checkHostNetwork, checkReturningGuards } from "../../src/takeover/access.ts";
-import { Computer, THIS_MACHINE } from "../../src/takeover/computer.ts";
-import { listTargets } from "../../src/takeover/deployed-layers.ts";
+import { checkReturningGuards } from "../../src/takeover/access.ts";
+import { THIS_MACHINE } from "../../src/takeover/computer.ts";
 import { checkProjectFiles } from "../../src/takeover/deployed-settings.ts";
-import { listClosedPorts, listRetargetedPorts } from "../../src/takeover/file-ports.ts";
 import { Findings } from "../../src/takeover/findings.ts";
-import { checkOwnHostNames } from "../../src/takeover/identity.ts";
-import type { Process } from "../../src/takeover/inspected.ts";
-import type { DockerContainer } from "../../src/takeover/inventory.ts";
-import { listLayerFiles } from "../../src/takeover/loose-files.ts";
-import { listOriginPaths } from "../../src/takeover/origin.ts";
-import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
-import { checkLooseFiles, planTakeover, requireContainers } from "../../src/takeover/plan.ts";
-import type { ReplicaMount } from "../../src/takeover/replicas.ts";
 import { checkOwnFiles, checkPathsOfCluster, planCopy } from "../../src/takeover/return-plan.ts";
-import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { checkSentFiles } from "../../src/takeover/sent-files.ts";
-import { listChanges } from "../../src/takeover/settings.ts";
-import type { Site } from "../../src/takeover/site.ts";
-import type { Situation } from "../../src/takeover/situation.ts";
-import { checkFileServers, checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
-import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
-import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
+import { checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
+import { mountOf, NETWORK } from "../../src/takeover/testing.ts";
+import { createProject, describeSituation, root, server, write } from "./fixture.ts";
 
 describe.skipIf(process.platform !== "linux")("the plan on the way back", () => {
   beforeEach(createProject);
