@@ -67,7 +67,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkReturningPorts(situation, docker.containers, units, findings);
   const copies = new Map(earlier.map((copy) => [copy.from, copy]));
   for (const pair of pairs) {
-    if (site.address !== undefined && staysApart(situation, pair)) continue;
+    if (staysApart(situation, pair)) continue;
     const copy = await planCopy(situation, pair, findings);
     if (copy === undefined) continue;
     copies.set(copy.from, copy);
@@ -114,25 +114,37 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
 
 const keepApart = (name: string): string => `${name}:apart`;
 
-/** Reports whether each of two servers keeps its own files for a pair. */
-const staysApart = ({ docker, forgetData }: Return, pair: Pair): boolean =>
-  isOnlyRead(pair, docker.containers) || forgetData.includes(keepApart(pair.name));
+/** Reports whether each side keeps its own files for a pair. */
+function staysApart({ site, docker, forgetData }: Return, pair: Pair): boolean {
+  if (forgetData.includes(keepApart(pair.name))) return true;
+  return site.address !== undefined && isOnlyRead(pair, docker.containers);
+}
 
-/** A directory that the takeover has not copied, or that has changed since, may have newer files on either side. */
+/** Reports whether a pair is a volume of Docker that only this project has used. */
+function isOwnVolume({ project, docker }: Pick<Return, "project" | "docker">, { name, ofDocker }: Pair): boolean {
+  if (name.startsWith("/") || listUsers(docker.others, [ofDocker]).length > 0) return false;
+  const definitions = [...(project.root.peek("volumes")?.fields ?? [])];
+  const definition = definitions.find(([key, node]) => nameVolume(project.name, key, node) === name)?.[1];
+  const external = definition?.peek("external");
+  return external === undefined || external.text === "false";
+}
+
+/** Data that the takeover has not copied, or that has changed since, may have newer files on either side. */
 export async function checkOwnFiles(
-  { site, copied, changed, forgetData }: Pick<Return, "site" | "copied" | "changed" | "forgetData">,
-  { name, ofDocker, ofKeelson }: Pair,
+  situation: Pick<Return, "site" | "project" | "docker" | "copied" | "changed" | "forgetData">,
+  pair: Pair,
   findings: Findings,
 ): Promise<void> {
-  const isVolume = !name.startsWith("/");
+  const { site, copied, changed, forgetData } = situation;
+  const { name, ofDocker, ofKeelson } = pair;
   const theirs = await probe(site.docker, ofDocker);
   if (!hasFiles(theirs) || forgetData.includes(name)) return;
-  const wasOutdated = isVolume || copied.some((path) => isWithin(ofKeelson, path));
+  // Docker fills a new volume with the files of its image.
+  const wasOutdated = isOwnVolume(situation, pair) || copied.some((path) => isWithin(ofKeelson, path));
   if (wasOutdated && !changed.some((path) => isWithin(theirs.path, path))) return;
   if (await hasSameFiles(site.docker, ofDocker, ofKeelson, { isBulk: true })) return;
-  const apart = `. If each server is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))} instead`;
   findings.refuse(
-    `the cluster's ${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. Copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}${site.address === undefined ? "" : apart}`,
+    `the cluster's ${ofKeelson} would replace ${name} on ${site.docker.name}, which has other files that may be newer. If each side is to keep its own, add --forget-data ${quoteShellWord(keepApart(name))}. Otherwise copy what you need from there into the first, and then add --forget-data ${quoteShellWord(name)}`,
   );
 }
 

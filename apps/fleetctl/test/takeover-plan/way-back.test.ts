@@ -4,10 +4,11 @@ import { checkReturningGuards } from "../../src/takeover/access.ts";
 import { THIS_MACHINE } from "../../src/takeover/computer.ts";
 import { checkProjectFiles } from "../../src/takeover/deployed-settings.ts";
 import { Findings } from "../../src/takeover/findings.ts";
+import type { DockerContainer } from "../../src/takeover/inventory.ts";
 import { checkOwnFiles, checkPathsOfCluster, planCopy } from "../../src/takeover/return-plan.ts";
 import { checkSentFiles } from "../../src/takeover/sent-files.ts";
 import { checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
-import { mountOf, NETWORK } from "../../src/takeover/testing.ts";
+import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
 import { createProject, describeSituation, root, server, write } from "./fixture.ts";
 
 describe.skipIf(process.platform !== "linux")("the plan on the way back", () => {
@@ -144,6 +145,21 @@ describe.skipIf(process.platform !== "linux")("the plan on the way back", () => 
     expect(await listProblems([])).toEqual([expect.stringContaining("has other files that may be newer")]);
     expect(await listProblems([pair.ofKeelson])).toEqual([]);
     expect(await listProblems([pair.ofKeelson], [pair.ofDocker])).toHaveLength(1);
+  });
+
+  it("asks before it replaces a volume that is external, or that another project uses", async () => {
+    const pair = { name: "media", ofDocker: `${root}/docker/db`, ofKeelson: `${root}/uploads` };
+    const countProblems = async (definition: string, others: DockerContainer[]) => {
+      await write("compose.yaml", `name: shop\nservices: {web: {image: web}}\nvolumes: {media: ${definition}}`);
+      const situation = describeSituation({}, [], { docker: { containers: [], others, volumes: new Map() } });
+      const findings = new Findings();
+      await checkOwnFiles({ ...situation, copied: [], changed: [] }, pair, findings);
+      return findings.problems.length;
+    };
+    const library = containerOf("library", { mounts: [mountOf("media", "/media", { source: pair.ofDocker })] });
+    expect(await countProblems("{name: media}", [])).toBe(0);
+    expect(await countProblems("{name: media}", [library])).toBe(1);
+    expect(await countProblems("{external: true}", [])).toBe(1);
   });
 
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {
