@@ -21,6 +21,7 @@ import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
 import { checkProxyFiles } from "./proxies.ts";
+import { listReadFiles } from "./read-files.ts";
 import { checkOwnMounts } from "./replaced-mounts.ts";
 import { checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkSentFiles } from "./sent-files.ts";
@@ -173,11 +174,16 @@ function checkDestinations(copies: readonly Copy[], findings: Findings): void {
       );
 }
 
-/** Reports whether the takeover has copied data to a path, or it is one of the project's copies or named volumes. */
-function isOfProject({ site, project, takenOver }: Return, path: string): boolean {
+/** Reports whether the takeover has copied data to a path, or the project has it as a copy, a volume or a mount. */
+export function isOfProject(
+  { site, project, takenOver }: Pick<Return, "site" | "project" | "takenOver">,
+  path: string,
+): boolean {
   const isUsedInPlace = site.address === undefined && !isWithin(path, posix.dirname(VOLUME_DIRECTORY));
   if (takenOver.includes(path)) return !isUsedInPlace;
   if (isWithin(path, `${PROJECT_DIRECTORY}/${project.name}`)) return true;
+  const binds = [...project.services.keys()].map((key) => listReadFiles(project, key, { includesWritable: true }));
+  if (site.address !== undefined && binds.some((files) => files.values().some((one) => one === path))) return true;
   const definitions = project.root.peek("volumes")?.fields ?? [];
   return [...definitions].some(([key, node]) => path === `${VOLUME_DIRECTORY}/${nameVolume(project.name, key, node)}`);
 }

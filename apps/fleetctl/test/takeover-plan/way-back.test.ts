@@ -5,7 +5,7 @@ import { THIS_MACHINE } from "../../src/takeover/computer.ts";
 import { checkProjectFiles } from "../../src/takeover/deployed-settings.ts";
 import { Findings } from "../../src/takeover/findings.ts";
 import type { DockerContainer } from "../../src/takeover/inventory.ts";
-import { checkOwnFiles, checkPathsOfCluster, planCopy } from "../../src/takeover/return-plan.ts";
+import { checkOwnFiles, checkPathsOfCluster, isOfProject, planCopy } from "../../src/takeover/return-plan.ts";
 import { checkSentFiles } from "../../src/takeover/sent-files.ts";
 import { checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
 import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
@@ -160,6 +160,14 @@ describe.skipIf(process.platform !== "linux")("the plan on the way back", () => 
     expect(await countProblems("{name: media}", [])).toBe(0);
     expect(await countProblems("{name: media}", [library])).toBe(1);
     expect(await countProblems("{external: true}", [])).toBe(1);
+  });
+
+  it("counts a path of this machine among the data that another server needs", async () => {
+    await write("compose.yaml", "name: shop\nservices: {dump: {image: web, volumes: [/srv/dumps:/dumps]}}");
+    const isNeeded = (path: string) => isOfProject({ ...describeSituation({}, []), takenOver: [] }, path);
+    expect(isNeeded("/srv/dumps")).toBe(false);
+    server.address = "root@old.example";
+    expect(["/srv/dumps", "/srv/other"].map(isNeeded)).toEqual([true, false]);
   });
 
   it("refuses the way back if only x-fleet serves or protects a service, until the user consents", async () => {
