@@ -4,7 +4,7 @@ import { nameOf } from "@keelson/compose";
 import { serviceName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import type { Findings } from "./findings.ts";
-import { explainLooseFiles, listLayerFiles, readTimes } from "./loose-files.ts";
+import { explainLooseFiles, listLayerFiles, readStamps } from "./loose-files.ts";
 import type { OtherMount } from "./matching.ts";
 import { listSecretsAndConfigs } from "./read-files.ts";
 import { isOfSystem } from "./same-files.ts";
@@ -27,7 +27,7 @@ export async function checkLayers(situation: Return, findings: Findings): Promis
   for (const { name, replicas, stopped, job } of services) {
     if (job !== undefined || forgetData.includes(name)) continue;
     const container = docker.containers.find((one) => serviceName(project.name, nameOf(one.service)) === name);
-    const readOriginals = async () => (container === undefined ? new Map() : await readTimes(site.docker, container));
+    const readOriginals = async () => (container === undefined ? new Map() : await readStamps(site.docker, container));
     const files = await listLayerFiles(name, listTargets(situation, name), readOriginals);
     const isElsewhere = replicas.some(({ machine = site.machine.name }) => machine !== site.machine.name);
     // A stopped service that has no layer on this machine may have left one on another.

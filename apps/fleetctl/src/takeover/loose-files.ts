@@ -16,20 +16,36 @@ const DISPOSABLE =
 const DESCRIBE = `cd "$1" 2>/dev/null && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
 
 /**
- * Prints the type, the time of the last write, and the name of each change in the writable layers of a service, which
- * outlast its replicas. A character device marks a deletion.
+ * Prints the type, the mode, the time of the last write, and the name of each change in the writable layers of a
+ * service, which outlast its replicas. A character device marks a deletion. Only private directories are listed.
  */
 const LIST_LAYERS = `for layer in "$1"@*/*/; do
   [ -d "$layer/upper" ] || continue
-  printf 'd 0 /\\0'
-  find "$layer/upper" -ignore_readdir_race -type c,f,l -printf '%y %Ts /%P\\0'
+  printf 'layer\\0'
+  find "$layer/upper" -ignore_readdir_race -mindepth 1 '(' -type c,f,l -o -type d ! -perm -o=rx ')' -printf '%y %m %Ts /%P\\0'
 done`;
 
+/** The time of the last write in seconds, and the permissions. */
+export interface Stamp {
+  readonly seconds: number;
+  readonly mode: number;
+}
+
+/** By path. */
+type Stamps = ReadonlyMap<string, Stamp>;
+
+/** Reports whether somebody has taken away a permission to read or to enter, for example to close an installer. */
+const isClosed = (original: Stamp | undefined, { mode }: Stamp): boolean =>
+  ((original?.mode ?? 0) & ~mode & 0o555) !== 0;
+
 /**
- * The times of the last writes in seconds, by path. Many entrypoints run chown or chmod, which makes a file of the image
- * a change. Such a file is harmless, and still has exactly the time that it has in the image.
+ * Many entrypoints run chown or chmod, which makes a file of the image a change. Such a file is harmless if it still has
+ * exactly the time that it has in the image.
  */
-type Times = ReadonlyMap<string, number>;
+function isHarmless(original: Stamp | undefined, present: Stamp, isFileOrLink: boolean): boolean {
+  if (isClosed(original, present)) return false;
+  return !isFileOrLink || original?.seconds === present.seconds;
+}
 
 const isLoose = (path: string, targets: readonly string[]): boolean =>
   !isScratchPath(path) &&
@@ -52,29 +68,40 @@ export function explainLooseFiles(name: string, files: readonly string[], progra
 export async function listLayerFiles(
   service: string,
   targets: readonly string[],
-  readOriginals: () => Promise<Times>,
+  readOriginals: () => Promise<Stamps>,
   directory = "/var/lib/rkt/pods/kept",
 ): Promise<string[] | undefined> {
   const output = await THIS_MACHINE.run(LIST_LAYERS, [`${directory}/${service}`]);
   if (output === "") return undefined;
-  const entries = Array.from(output.matchAll(/([cfl]) (-?\d+) (\/[^\0]*)\0/g), ([, type, seconds, path = "/"]) => ({
+  const lines = output.matchAll(/([cdfl]) (\d+) (-?\d+) (\/[^\0]*)\0/g);
+  const entries = Array.from(lines, ([, type, mode = "", seconds, path = "/"]) => ({
     path,
-    seconds: Number(seconds),
-    isDeleted: type === "c",
+    type,
+    stamp: { seconds: Number(seconds), mode: Number.parseInt(mode, 8) },
   }));
   const loose = entries.filter(({ path }) => isLoose(path, targets));
   if (loose.length === 0) return [];
   const originals = await readOriginals();
-  const changes = loose.filter(({ path, seconds, isDeleted }) => isDeleted || originals.get(path) !== seconds);
-  return [...new Set(changes.map(({ path, isDeleted }) => formatChange(path, isDeleted)))].toSorted();
+  const changes = loose.filter(
+    ({ path, type, stamp }) => type === "c" || !isHarmless(originals.get(path), stamp, type !== "d"),
+  );
+  return [...new Set(changes.map(({ path, type }) => formatChange(path, type === "c")))].toSorted();
 }
 
+/** Returns the permissions in a text such as `rwxr-x---`. */
+const parseMode = (text: string): number => Number.parseInt(text.replaceAll(/[-ST]/g, "0").replaceAll(/\D/g, "1"), 2);
+
 /** Returns the files of a container, which need not be running. */
-export async function readTimes(docker: Computer, { id }: DockerContainer): Promise<Times> {
+export async function readStamps(docker: Computer, { id }: DockerContainer): Promise<Stamps> {
   const list = "TZ=UTC LC_ALL=C tar -tvf - --full-time --numeric-owner --quoting-style=literal";
   const output = await docker.run(`${DOCKER} export "$1" | ${list}`, [id]);
-  const lines = output.matchAll(/ (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)\S* +(.*?)(?: (?:->|link to) .*)?$/gm);
-  return new Map(lines.map(([, day, time, name]) => [`/${name}`, Date.parse(`${day}T${time}Z`) / 1_000]));
+  const lines = output.matchAll(
+    /^.(\S{9}).*? (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)\S* +(.*?)\/?(?: (?:->|link to) .*)?$/gm,
+  );
+  const stamps = new Map<string, Stamp>();
+  for (const [, mode = "", day, time, name] of lines)
+    stamps.set(`/${name}`, { seconds: Date.parse(`${day}T${time}Z`) / 1_000, mode: parseMode(mode) });
+  return stamps;
 }
 
 /** Returns those of some paths that exist below a directory. */
@@ -84,6 +111,7 @@ async function describeFiles(docker: Computer, root: string, paths: readonly str
   return Array.from(output.matchAll(/(\S+) (\S+) \.([^\0]*)\0/g), ([, mode = "", seconds, path = "/"]) => ({
     path,
     seconds: Number(seconds),
+    mode: Number.parseInt(mode, 16),
     isFileOrLink: /^[8a]/.test(mode),
   }));
 }
@@ -93,25 +121,23 @@ const readRootMount = (docker: Computer, pid: number): Promise<string> =>
   docker.run(`awk '$5 == "/"' "/proc/$1/mountinfo" 2>/dev/null || :`, [String(pid)]);
 
 /** Returns some files of a running container's image. It finds them only if the container's root is an overlay. */
-async function readImageTimes(docker: Computer, pid: number, paths: readonly string[]): Promise<Times> {
-  const times = new Map<string, number>();
-  if (paths.length === 0) return times;
+async function readImageStamps(docker: Computer, pid: number, paths: readonly string[]): Promise<Stamps> {
+  const stamps = new Map<string, Stamp>();
+  if (paths.length === 0) return stamps;
   const mount = await readRootMount(docker, pid);
   const layers = Array.from(mount.matchAll(/,lowerdir\+?=([^,\s]+)/g), ([, list = ""]) => list.split(":")).flat();
   // The topmost layer comes first.
   for (const layer of layers)
-    for (const { path, seconds } of await describeFiles(docker, layer, paths)) times.getOrInsert(path, seconds);
-  return times;
+    for (const file of await describeFiles(docker, layer, paths)) stamps.getOrInsert(file.path, file);
+  return stamps;
 }
 
 /** Returns the paths that hold no data, and the files that are still those of the image. */
 async function findHarmless(docker: Computer, pid: number, paths: readonly string[], lines: ReadonlySet<string>) {
   const present = await describeFiles(docker, `/proc/${pid}/root`, paths);
   const changed = paths.filter((path) => lines.has(`C ${path}`));
-  const originals = await readImageTimes(docker, pid, changed);
-  const harmless = present.filter(
-    ({ path, seconds, isFileOrLink }) => !isFileOrLink || originals.get(path) === seconds,
-  );
+  const originals = await readImageStamps(docker, pid, changed);
+  const harmless = present.filter((file) => isHarmless(originals.get(file.path), file, file.isFileOrLink));
   return new Set(harmless.map(({ path }) => path));
 }
 
@@ -119,9 +145,9 @@ async function findHarmless(docker: Computer, pid: number, paths: readonly strin
 export interface Changes {
   /** The lines of `docker diff`. */
   readonly lines: ReadonlySet<string>;
-  /** Its writable layer, which outlasts its process, and the files of the image in there. */
+  /** Its writable layer, which outlasts its process, and the times of the image's files in there. */
   readonly layer: string | undefined;
-  readonly times: Times;
+  readonly times: ReadonlyMap<string, number>;
 }
 
 /** @param earlier knows the layer of a container that has stopped since */

@@ -1,9 +1,9 @@
-import { mkdir, utimes } from "node:fs/promises";
+import { chmod, mkdir, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
 import { listTargets } from "../../src/takeover/deployed-layers.ts";
 import { Findings } from "../../src/takeover/findings.ts";
-import { listLayerFiles } from "../../src/takeover/loose-files.ts";
+import { listLayerFiles, type Stamp } from "../../src/takeover/loose-files.ts";
 import { checkLooseFiles } from "../../src/takeover/plan.ts";
 import { createProject, describeSituation, plan, root, server, write } from "./fixture.ts";
 
@@ -22,6 +22,9 @@ describe.skipIf(process.platform !== "linux")("the plan for files outside of vol
     server.rootMount = `1 0 0:1 / / rw - overlay overlay rw,lowerdir=${root}/empty:${root}/image,upperdir=/upper`;
     server.changes = `C ${base}/site.conf\nA ${base}/uploads/photo\nA ${base}/docker\nC ${base}/compose.yaml\n`;
     await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`lost: ${base}/compose.yaml, ${base}/uploads/photo. `);
+    await chmod(`${root}/image${root}/site.conf`, 0o644);
+    await chmod(`${root}/site.conf`, 0o600);
+    await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`${base}/site.conf`);
   });
 
   it("lists all files outside of volumes, and finds those that appear after the plan", async () => {
@@ -66,10 +69,15 @@ describe.skipIf(process.platform !== "linux")("the plan for files outside of vol
       await write(`kept/shop-web@2/1-a/upper/${path}`, "data");
       await utimes(join(root, "kept/shop-web@2/1-a/upper", path), 1, 1);
     }
-    const originals = new Map(Object.entries({ "/www/of-image": 1, "/www/overwritten": 2 }));
+    const originals = new Map<string, Stamp>();
+    originals.set("/www/of-image", { seconds: 1, mode: 0o400 });
+    originals.set("/www/overwritten", { seconds: 2, mode: 0o400 });
     const list = (service: string) =>
       listLayerFiles(service, ["/etc/site.conf"], async () => originals, `${root}/kept`);
     expect(await list("shop-web")).toEqual(["/www/install.lock", "/www/overwritten", "/www/photo", "/www/unpacked"]);
     expect(await list("shop")).toBeUndefined();
+    await chmod(`${root}/kept/shop-web@2/1-a/upper/www`, 0o700);
+    originals.set("/www", { seconds: 1, mode: 0o755 });
+    expect(await list("shop-web")).toContain("/www");
   });
 });
