@@ -104,6 +104,11 @@ export async function finishReturn(
   for (const { from } of record.copies.filter((copy) => !outdated.includes(copy)))
     io.out(`${from} stays on this machine, but no longer gets the application's changes\n`);
   for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
+  const inPlace = record.paths.filter((path) => !isWithin(path, posix.dirname(VOLUME_DIRECTORY)));
+  if (site.address === undefined && inPlace.length > 0 && !isUndo)
+    io.out(
+      `Docker uses ${inPlace.join(", ")} again. Do not remove that with fleetctl volume rm, although it is listed as unused\n`,
+    );
   await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error;
   });
