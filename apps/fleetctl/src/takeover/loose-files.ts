@@ -56,7 +56,7 @@ const formatChange = (path: string, isDeleted: boolean): string => (isDeleted ? 
 
 /** @param name of the container or the service @param program copies files out of it */
 export function explainLooseFiles(name: string, files: readonly string[], program: string): string {
-  return `${name} has changed files outside of its volumes, and these changes would be lost: ${files.join(", ")}. Copy any data into a volume with ${program}, and remove deleted files from the image. Then, or if the container repeats these changes when it starts, add --forget-data ${quoteShellWord(name)}`;
+  return `${name} has changed files outside of its volumes, and these changes would be lost: ${files.join(", ")}. Copy any data into a volume with ${program}, and repeat deletions and changes of permissions in the image. Then, or if the container repeats these changes when it starts, add --forget-data ${quoteShellWord(name)}`;
 }
 
 /**
