@@ -31,7 +31,8 @@ export async function checkHostPaths(situation: Situation, findings: Findings): 
 async function checkCreatedAtBoot({ site }: Situation, source: string, isWritable: boolean, findings: Findings) {
   const { path, kind, isMountPoint } = await probe(site.docker, source);
   const isOfKernel = OF_KERNEL.test(path);
-  const isInMemory = IN_MEMORY.test(path) || (site.address === undefined && isInsideRamDisk(readMountTable(), path));
+  const here = site.address === undefined ? path : (await probe(THIS_MACHINE, source)).path;
+  const isInMemory = IN_MEMORY.test(path) || isInsideRamDisk(readMountTable(), here);
   if (!isInMemory || kind === "file" || kind === "other" || (isOfKernel && isMountPoint)) return;
   // Files that no container can have written show that the machine provides the directory.
   if (kind === "directory" && (isOfKernel || !isWritable)) return;
