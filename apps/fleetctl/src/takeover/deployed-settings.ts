@@ -90,6 +90,7 @@ export async function checkProjectFiles(comparison: Comparison, copies: readonly
     // No copy replaces the Compose files themselves.
     if (composeFiles.includes(theirs)) continue;
     const copy = copies.findLast(({ to }) => isWithin(theirs, to));
-    if (copy !== undefined) await checkSame(comparison, theirs, copy.from + theirs.slice(copy.to.length), findings);
+    const ours = copy === undefined ? input : copy.from + theirs.slice(copy.to.length);
+    await checkSame(comparison, theirs, ours, findings);
   }
 }

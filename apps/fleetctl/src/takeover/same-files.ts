@@ -43,7 +43,7 @@ export async function checkSame(
   if ((site.address === undefined && theirs === ours) || forgetData.includes(theirs)) return;
   if (!(await hasSameFiles(site.docker, theirs, ours, likeness)))
     findings.refuse(
-      `Docker's ${theirs} on ${site.docker.name} differs from ${ours} here. Copy the current one over the other with rsync -a, which keeps owners, times and links. If they are meant to differ, add --forget-data ${quoteShellWord(theirs)}`,
+      `Docker's ${theirs} on ${site.docker.name} differs from ${ours} here. Copy the current one over the other with rsync -a, which keeps owners, times and links, or delete one that is left over. If they are meant to differ, add --forget-data ${quoteShellWord(theirs)}`,
     );
 }
 

@@ -1,4 +1,4 @@
-import { chmod, mkdir, readdir, symlink } from "node:fs/promises";
+import { chmod, copyFile, mkdir, readdir, symlink } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { checkReturningGuards } from "../../src/takeover/access.ts";
 import { THIS_MACHINE } from "../../src/takeover/computer.ts";
@@ -53,6 +53,15 @@ describe.skipIf(process.platform !== "linux")("the plan on the way back", () => 
       `${root}/copy/compose.override.yaml`,
       `${root}/copy/db.yaml`,
     ]);
+  });
+
+  it("refuses the way back if only Docker still has an .env, which may turn a profile on", async () => {
+    await copyFile(`${root}/compose.yaml`, `${root}/docker/compose.yaml`);
+    await write("docker/.env", "COMPOSE_PROFILES=admin");
+    const situation = describeSituation({ directory: `${root}/docker`, files: [`${root}/docker/compose.yaml`] }, []);
+    const findings = new Findings();
+    await checkProjectFiles(situation, [], findings);
+    expect(findings.problems).toEqual([expect.stringContaining("docker/.env on the server differs")]);
   });
 
   it.for([
