@@ -320,13 +320,15 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     );
   });
 
-  it("goes back only with the profiles of the running services", async () => {
+  it("goes back only with the profiles of the running services, and with what they have deleted", async () => {
     const inLedger = (script: string) => servers.on("m1", `cd ledger\n${script}`);
     await inLedger("docker compose --profile wiki create --force-recreate --build");
     await expect(inLedger("fleetctl destroy --to-docker .")).rejects.toThrow(
       "ledger-wiki is running, but Docker would not",
     );
-    expect(await inLedger("fleetctl destroy --to-docker --profile wiki .")).toContain(
+    await inLedger("fleetctl exec ledger-wiki -- sh -c 'rm -r /www; mkdir /www'");
+    await expect(inLedger("fleetctl destroy --to-docker --profile wiki .")).rejects.toThrow("/www/* (deleted)");
+    expect(await inLedger("fleetctl destroy --to-docker --profile wiki --forget-data ledger-wiki .")).toContain(
       "docker compose --profile wiki up -d",
     );
   });

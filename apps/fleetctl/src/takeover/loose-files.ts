@@ -25,6 +25,14 @@ const LIST_LAYERS = `for layer in "$1"@*/*/; do
   find "$layer/upper" -ignore_readdir_race -mindepth 1 '(' -type c,f,l -o -type d ! -perm -o=rx ')' -printf '%y %m %Ts /%P\\0'
 done`;
 
+/** Lists the directories in those layers with the attribute that marks one which hides the image's. */
+const LIST_DIRECTORIES = `for layer in "$1"@*/*/; do
+  cd "$layer/upper" 2>/dev/null || continue
+  find . -ignore_readdir_race -mindepth 1 -type d -print0 |
+    tar --xattrs --xattrs-include='*.overlay.opaque' --ignore-failed-read --no-recursion --null -T - -cf - |
+    LC_ALL=C tar --xattrs --xattrs-include='*' --quoting-style=literal -tvvf -
+done`;
+
 /** The time of the last write in seconds, and the permissions. */
 export interface Stamp {
   readonly seconds: number;
@@ -80,12 +88,22 @@ export async function listLayerFiles(
     stamp: { seconds: Number(seconds), mode: Number.parseInt(mode, 8) },
   }));
   const loose = entries.filter(({ path }) => isLoose(path, targets));
-  if (loose.length === 0) return [];
+  const directories = await THIS_MACHINE.run(LIST_DIRECTORIES, [`${directory}/${service}`]);
+  const opaque = listOpaque(directories).filter((path) => isLoose(path, targets));
+  if (loose.length + opaque.length === 0) return [];
   const originals = await readOriginals();
   const changes = loose.filter(
     ({ path, type, stamp }) => type === "c" || !isHarmless(originals.get(path), stamp, type !== "d"),
   );
-  return [...new Set(changes.map(({ path, type }) => formatChange(path, type === "c")))].toSorted();
+  const emptied = opaque.filter((path) => originals.keys().some((original) => isBelow(original, path)));
+  const names = changes.map(({ path, type }) => formatChange(path, type === "c"));
+  return [...new Set([...names, ...emptied.map((path) => formatChange(`${path}/*`, true))])].toSorted();
+}
+
+/** Returns the directories that were created in a layer. If the image has one of them too, it was deleted first. */
+function listOpaque(listing: string): string[] {
+  const matches = listing.matchAll(/ \d\d:\d\d \.(\/.*)\/\n +x: \d+ \w+\.overlay\.opaque$/gm);
+  return Array.from(matches, ([, path = "/"]) => path);
 }
 
 /** Returns the permissions in a text such as `rwxr-x---`. */
