@@ -11,7 +11,7 @@ import { finishReturn, giveUp, handBack } from "./hand-back.ts";
 import { isDockerNewer, keepsDockerData, listChanged } from "./newer-data.ts";
 import { readRecord, type TakeoverRecord } from "./record.ts";
 import { planReturn } from "./return-plan.ts";
-import { lockMachine, openSite, readDockerProject } from "./site.ts";
+import { lockMachine, openSite, readDockerProject, type Site } from "./site.ts";
 import type { Return } from "./situation.ts";
 
 /** @param address of Docker's computer. Default: the one from which the project was taken over, or else this machine. @throws CommandError */
@@ -46,31 +46,15 @@ export async function returnToDocker(
       `the cluster has no services of ${project.name}. If its data is newer than Docker's, deploy it again first`,
     );
   else {
-    const earlier = before?.phase === "returning" ? before.copies : [];
-    const takenOver = before?.paths ?? [];
-    const copied = isRepeated ? [] : (before?.copies ?? []).map(({ to, link }) => link ?? to);
-    const changed = before?.phase === "done" ? await listChanged(site.docker, before) : [];
-    const situation = {
-      context,
-      options,
-      site,
-      project,
-      active,
-      docker,
-      services,
-      earlier,
-      takenOver,
-      copied,
-      changed: changed.map(({ to }) => to),
-      forgetData,
-    };
+    const history = await readHistory(site, before);
+    const situation = { context, options, site, project, active, docker, services, forgetData, ...history };
     const record: TakeoverRecord = {
       version: 1,
       phase: "returning",
       address: site.address,
       containers,
       copies: await planReturn(situation),
-      paths: takenOver,
+      paths: history.takenOver,
       services: services.map(({ name }) => name),
       origin: before?.origin,
     };
@@ -82,6 +66,18 @@ export async function returnToDocker(
     `Docker on ${site.docker.name} has the current data of ${project.name}. To start it, run: ${command}\n`,
   );
   return 0;
+}
+
+type History = Pick<Return, "earlier" | "takenOver" | "copied" | "changed">;
+
+/** Returns what the takeover, or an interrupted way back, has done. @throws CommandError */
+async function readHistory(site: Site, record: TakeoverRecord | undefined): Promise<History> {
+  const nothing = { earlier: [], takenOver: record?.paths ?? [], copied: [], changed: [] };
+  if (record === undefined || record.phase === "returned") return nothing;
+  if (record.phase === "returning") return { ...nothing, earlier: record.copies };
+  const copied = record.copies.map(({ to, link }) => link ?? to);
+  const changed = record.phase === "done" ? await listChanged(site.docker, record) : [];
+  return { ...nothing, copied, changed: changed.map(({ to }) => to) };
 }
 
 /** The copy may have taken hours, and a program may also write files when it stops. @throws CommandError */
