@@ -1,16 +1,29 @@
 import { chmod, symlink, utimes } from "node:fs/promises";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it } from "vitest";
+import { parseMountTable, readMountTable } from "@keelson/host/proc";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { checkHostNetwork } from "../../src/takeover/access.ts";
 import { Findings } from "../../src/takeover/findings.ts";
+import { checkHostPaths } from "../../src/takeover/host-paths.ts";
 import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
 import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
 import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
 
+vi.mock("@keelson/host/proc", { spy: true });
+
 describe.skipIf(process.platform !== "linux")("the plan between two servers", () => {
   beforeEach(createProject);
+
+  it("refuses a directory that only the new server has on a RAM disk", async () => {
+    server.address = "root@old.example";
+    const situation = describeSituation({ mounts: [mountOf("/mnt/ram/cache", "/cache")] }, []);
+    vi.mocked(readMountTable).mockReturnValueOnce(parseMountTable("1 0 0:1 / /mnt/ram rw - tmpfs tmpfs rw"));
+    const findings = new Findings();
+    await checkHostPaths(situation, findings);
+    expect(findings.problems).toEqual([expect.stringContaining("is gone after a reboot")]);
+  });
 
   it("refuses to give two paths to one directory a copy each on another server", async () => {
     server.address = "root@old.example";
