@@ -72,7 +72,7 @@ export const PROJECTS: readonly Comparison[] = [
       underDocker:
         "The container joins Docker's default bridge, where only `links` give it names, and variables such as `DB_PORT`.",
       underKeelson:
-        "It joins the project's default network, and knows all names there. `links` set no variables, and the deploy warns you.",
+        "It joins a network with the project's other such services, and knows their names. `links` set no variables, and the deploy warns you.",
     },
   },
   {
