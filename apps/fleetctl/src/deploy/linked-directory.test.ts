@@ -7,7 +7,8 @@ import { requireClearName } from "./linked-directory.ts";
 it("refuses a name that comes from the target of a link, unless something else names the project", async () => {
   await using directory = await tempDir("linked");
   const root = await realpath(directory.path);
-  const [target, link] = [join(root, "v9"), join(root, "shop")];
+  const target = join(root, "v9");
+  const link = join(root, "shop");
   await mkdir(target);
   await symlink(target, link, "junction");
   const check = (env: Record<string, string>, nameWith = (name: string) => name) =>

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
 import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
-import { createProject, dataAt, openProject, plan, root, server, write } from "./fixture.ts";
+import { createProject, dataAt, isLinux, openProject, plan, root, server, write } from "./fixture.ts";
 
-describe.skipIf(process.platform !== "linux")("the plan for data that is copied or used in place", () => {
+describe.skipIf(!isLinux)("the plan for data that is copied or used in place", () => {
   beforeEach(createProject);
 
   it("copies a volume, uses the host's files in place, and backs up those that are writable", async () => {

@@ -12,6 +12,9 @@ import type { Site } from "../../src/takeover/site.ts";
 import type { Situation } from "../../src/takeover/situation.ts";
 import { containerOf } from "../../src/takeover/testing.ts";
 
+export const isLinux = process.platform === "linux";
+if (!isLinux) process.stderr.write("skipping the plan of a takeover: it needs /proc and GNU find\n");
+
 /** The directory of the current test's project. */
 export let root: string;
 

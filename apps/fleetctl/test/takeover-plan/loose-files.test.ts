@@ -5,9 +5,9 @@ import { listTargets } from "../../src/takeover/deployed-layers.ts";
 import { Findings } from "../../src/takeover/findings.ts";
 import { listLayerFiles, type Stamp } from "../../src/takeover/loose-files.ts";
 import { checkLooseFiles } from "../../src/takeover/plan.ts";
-import { createProject, describeSituation, plan, root, server, write } from "./fixture.ts";
+import { createProject, describeSituation, isLinux, plan, root, server, write } from "./fixture.ts";
 
-describe.skipIf(process.platform !== "linux")("the plan for files outside of volumes", () => {
+describe.skipIf(!isLinux)("the plan for files outside of volumes", () => {
   beforeEach(createProject);
 
   it("accepts directories, and files of the image whose owner has changed", async () => {

@@ -5,7 +5,7 @@ import type { DockerContainer } from "../../src/takeover/inventory.ts";
 import { checkProxies, checkProxyFiles, listTranslated } from "../../src/takeover/proxies.ts";
 import type { Situation } from "../../src/takeover/situation.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
-import { createProject, describeSituation, openProject, root, server, write } from "./fixture.ts";
+import { createProject, describeSituation, isLinux, openProject, root, server, write } from "./fixture.ts";
 
 const SOCKET = "/var/run/docker.sock:/tmp/docker.sock";
 const HTTP = { address: "0.0.0.0", port: 80, target: 80, protocol: "tcp" };
@@ -33,7 +33,7 @@ async function listProblems(situation: Situation): Promise<string> {
   return findings.problems.join("\n");
 }
 
-describe.skipIf(process.platform !== "linux")("the plan for a proxy that is left out", () => {
+describe.skipIf(!isLinux)("the plan for a proxy that is left out", () => {
   beforeEach(createProject);
 
   it("compares its settings like those of a service", async () => {

@@ -10,9 +10,19 @@ import { listChanges } from "../../src/takeover/settings.ts";
 import type { Site } from "../../src/takeover/site.ts";
 import { checkFileServers } from "../../src/takeover/stale-containers.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
-import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
+import {
+  createProject,
+  dataAt,
+  describeSituation,
+  isLinux,
+  openProject,
+  plan,
+  root,
+  server,
+  write,
+} from "./fixture.ts";
 
-describe.skipIf(process.platform !== "linux")("the plan for containers that differ from the files", () => {
+describe.skipIf(!isLinux)("the plan for containers that differ from the files", () => {
   beforeEach(createProject);
 
   it("refuses to freeze a secret that a container can change", async () => {

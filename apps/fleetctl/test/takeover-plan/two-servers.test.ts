@@ -9,11 +9,21 @@ import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
 import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
-import { createProject, dataAt, describeSituation, openProject, plan, root, server, write } from "./fixture.ts";
+import {
+  createProject,
+  dataAt,
+  describeSituation,
+  isLinux,
+  openProject,
+  plan,
+  root,
+  server,
+  write,
+} from "./fixture.ts";
 
 vi.mock("@keelson/host/proc", { spy: true });
 
-describe.skipIf(process.platform !== "linux")("the plan between two servers", () => {
+describe.skipIf(!isLinux)("the plan between two servers", () => {
   beforeEach(createProject);
 
   it("refuses a directory that only the new server has on a RAM disk", async () => {

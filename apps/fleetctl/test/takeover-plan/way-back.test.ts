@@ -9,9 +9,9 @@ import { checkOwnFiles, checkPathsOfCluster, isOfProject, planCopy } from "../..
 import { checkSentFiles } from "../../src/takeover/sent-files.ts";
 import { checkInternalNetworks, checkVolumeNames } from "../../src/takeover/stale-containers.ts";
 import { containerOf, mountOf, NETWORK } from "../../src/takeover/testing.ts";
-import { createProject, describeSituation, root, server, write } from "./fixture.ts";
+import { createProject, describeSituation, isLinux, root, server, write } from "./fixture.ts";
 
-describe.skipIf(process.platform !== "linux")("the plan on the way back", () => {
+describe.skipIf(!isLinux)("the plan on the way back", () => {
   beforeEach(createProject);
 
   it.for<[string, string[], number]>([
