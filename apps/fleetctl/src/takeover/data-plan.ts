@@ -1,5 +1,4 @@
 // Decides for each of Docker's mounts whether it is copied, used in place, left out or refused.
-import { posix } from "node:path";
 import { readMountTable } from "@keelson/host/proc";
 import { overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
@@ -11,6 +10,7 @@ import type { Findings } from "./findings.ts";
 import { checkInactiveServices } from "./inactive-services.ts";
 import { type DockerContainer, isInDataRoot } from "./inventory.ts";
 import {
+  isOfCluster,
   isOnlyRead,
   listReaders,
   listSuccessions,
@@ -66,8 +66,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
 }
 
 /** Reports whether both sides of a pair are paths that the user has chosen, rather than volumes. */
-const isBetweenHostPaths = ({ name, ofKeelson }: Pair): boolean =>
-  name.startsWith("/") && !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY));
+const isBetweenHostPaths = ({ name, ofKeelson }: Pair): boolean => name.startsWith("/") && !isOfCluster(ofKeelson);
 
 /** Reports whether Docker's side of a pair is a volume that was created with `o=bind`. */
 const isBoundVolume = ({ ofDocker }: Pair, containers: readonly DockerContainer[]): boolean =>

@@ -3,13 +3,14 @@ import { posix } from "node:path";
 import { formatSize } from "@keelson/cli";
 import type { Project } from "@keelson/compose";
 import { overlap } from "@keelson/services/definition";
-import { isWithin, VOLUME_DIRECTORY } from "@keelson/volumes/copy";
+import { isWithin } from "@keelson/volumes/copy";
 import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatRestore } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
+import { isOfCluster } from "./matching.ts";
 import { readFingerprints } from "./newer-data.ts";
 import { listReturning, removeRecord, saveRecord, type TakeoverRecord } from "./record.ts";
 import { readDockerProject, type Site } from "./site.ts";
@@ -97,14 +98,14 @@ export async function finishReturn(
   const { containers } = await readDockerProject(site);
   await site.guard.run(formatRestore(record.containers.filter(({ id }) => containers.some((one) => one.id === id))));
   // Other programs may use a path of the host by now, unless a takeover that has failed has only just created it.
-  const isOurs = ({ from, link = from }: Copy) => isUndo || isWithin(link, posix.dirname(VOLUME_DIRECTORY));
+  const isOurs = ({ from, link = from }: Copy) => isUndo || isOfCluster(link);
   const outdated = record.copies.filter(
     (copy) => isOurs(copy) && !overlap(copy.from, posix.resolve(project.directory)),
   );
   for (const { from } of record.copies.filter((copy) => !outdated.includes(copy)))
     io.out(`${from} stays on this machine, but no longer gets the application's changes\n`);
   for (const path of await retire(context, site, outdated)) io.out(`The cluster's copy is kept in ${path}\n`);
-  const inPlace = record.paths.filter((path) => !isWithin(path, posix.dirname(VOLUME_DIRECTORY)));
+  const inPlace = record.paths.filter((path) => !isOfCluster(path));
   if (site.address === undefined && inPlace.length > 0 && !isUndo)
     io.out(
       `Docker uses ${inPlace.join(", ")} again. Do not remove that with fleetctl volume rm, although it is listed as unused\n`,

@@ -39,6 +39,12 @@ export interface Matching {
   readonly conflicts: readonly (readonly Pair[])[];
 }
 
+/** Reports whether a path is in Keelson's own directory, as opposed to one that the user has chosen. */
+export const isOfCluster = (path: string): boolean => isWithin(path, posix.dirname(VOLUME_DIRECTORY));
+
+/** Reports whether a container runs now, or will after the next boot. */
+export const mayRun = ({ isRunning, restart }: DockerContainer): boolean => isRunning || restart === "always";
+
 /** Returns what the user calls a mount. */
 export const nameMount = (container: DockerContainer, { name, target, isVolume }: DockerMount): string =>
   isVolume && /^[\da-f]{64}$/.test(name) ? `${container.name}:${target}` : name;
@@ -122,7 +128,7 @@ export const isWritten = (path: string, containers: readonly DockerContainer[]):
 
 /** Reports whether a pair is the user's own files, which containers only read. They are compared, and never copied. */
 export const isOnlyRead = ({ ofDocker, ofKeelson }: Pair, containers: readonly DockerContainer[]): boolean =>
-  !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY)) && !isWritten(ofDocker, containers);
+  !isOfCluster(ofKeelson) && !isWritten(ofDocker, containers);
 
 /** Reports whether a mount has files in common with some paths. A monitoring program's mount of `/` is ignored. */
 function touches({ source }: DockerMount, paths: readonly string[]): boolean {
@@ -144,7 +150,7 @@ export function listUsers(containers: readonly DockerContainer[], sources: reado
 
 /** Returns the containers that would go on reading Docker's side of some copies, now or after the next boot. */
 export function listReaders(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
-  return listUsers(containers, sources).filter(({ isRunning, restart }) => isRunning || restart === "always");
+  return listUsers(containers, sources).filter(mayRun);
 }
 
 /** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */

@@ -1,7 +1,7 @@
 // Checks that each container reaches the same containers and hosts after a takeover.
 import type { Findings } from "./findings.ts";
 import type { DockerContainer } from "./inventory.ts";
-import { listNeighbours, listSuccessions, type Succession } from "./matching.ts";
+import { listNeighbours, listSuccessions, mayRun, type Succession } from "./matching.ts";
 import type { NewReplica } from "./replicas.ts";
 import type { Situation } from "./situation.ts";
 
@@ -32,7 +32,7 @@ export function checkNetworks(situation: Situation, findings: Findings): void {
 function checkPeers({ docker, forgetData }: Situation, findings: Findings): void {
   const needs = ({ peers = [] }: DockerContainer, { id, name }: DockerContainer) =>
     peers.includes(id) || peers.includes(name);
-  for (const other of docker.others.filter(({ isRunning, restart }) => isRunning || restart === "always")) {
+  for (const other of docker.others.filter(mayRun)) {
     const consent = `${other.name}:links`;
     const own = docker.containers.find((one) => needs(one, other) || needs(other, one));
     if (own !== undefined && !forgetData.includes(consent))

@@ -1,7 +1,6 @@
 // Decides what the way back copies to Docker, and refuses what would lose data or change access.
 // It changes no data, but creates a file for a moment to find out whether two servers share a directory.
 import { statSync } from "node:fs";
-import { posix } from "node:path";
 import { nameOf, nameVolume } from "@keelson/compose";
 import type { VolumeEntity } from "@keelson/services/client";
 import { serviceName } from "@keelson/services/definition";
@@ -16,7 +15,7 @@ import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
-import { isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair } from "./matching.ts";
+import { isOfCluster, isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
@@ -155,7 +154,7 @@ export function checkPathsOfCluster(
   copies: readonly Copy[],
   findings: Findings,
 ): void {
-  const retired = copies.filter(({ from, link = from }) => isWithin(link, posix.dirname(VOLUME_DIRECTORY)));
+  const retired = copies.filter(({ from, link = from }) => isOfCluster(link));
   const paths = retired.flatMap(({ from, link = from }) => [from, link]);
   const others = site.address === undefined ? listReaders(docker.others, paths) : [];
   for (const { name } of [...listUsers(docker.containers, paths), ...others])
@@ -179,7 +178,7 @@ export function isOfProject(
   { site, project, takenOver }: Pick<Return, "site" | "project" | "takenOver">,
   path: string,
 ): boolean {
-  const isUsedInPlace = site.address === undefined && !isWithin(path, posix.dirname(VOLUME_DIRECTORY));
+  const isUsedInPlace = site.address === undefined && !isOfCluster(path);
   if (takenOver.includes(path)) return !isUsedInPlace;
   if (isWithin(path, `${PROJECT_DIRECTORY}/${project.name}`)) return true;
   const binds = [...project.services.keys()].map((key) => listReadFiles(project, key, { includesWritable: true }));
@@ -241,7 +240,7 @@ export async function planCopy(
       `${ofKeelson} is missing or empty, so Docker might start without the current data. If its disk is not mounted, mount it. If the data is lost, restore it. To go on without it, add --forget-data ${quoteShellWord(ofKeelson)}`,
     );
   if (isHere && from.path === to.path) return undefined;
-  const isOfHost = !isWithin(ofKeelson, posix.dirname(VOLUME_DIRECTORY));
+  const isOfHost = !isOfCluster(ofKeelson);
   if (!isHere && isOfHost && (await isSharedWith(site.docker, to, from))) return undefined;
   if (isHere && isOfHost)
     findings.refuse(
