@@ -1,11 +1,11 @@
 // The copy of a takeover, with the real rsync.
 import { spawnSync } from "node:child_process";
-import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat, truncate, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readOptional } from "@keelson/host/optional";
 import { eventually, startProcess, tempDir } from "@keelson/testkit";
 import { expect, it, vi } from "vitest";
-import { THIS_MACHINE } from "../src/takeover/computer.ts";
+import { Computer, THIS_MACHINE } from "../src/takeover/computer.ts";
 import { Transfer } from "../src/takeover/transfer.ts";
 
 const isSupported = process.platform === "linux" && spawnSync("rsync", ["--version"]).status === 0;
@@ -103,4 +103,25 @@ it.skipIf(!isSupported)("needs room only for the changed files when it reuses th
   expect(await readAll(copy.to)).toEqual(["old", "new", "new"]);
   expect(await readAll(kept)).toEqual(["old", "old", "old"]);
   expect((await stat(home.join("docker/same"))).ino).toBe(ino);
+});
+
+it.skipIf(!isSupported)("does not send the holes of a sparse file to another computer", async () => {
+  await using home = await tempDir();
+  const sizeBytes = 16 * 2 ** 20;
+  await mkdir(home.join("old"));
+  await writeFile(home.join("old/disk"), "");
+  await truncate(home.join("old/disk"), sizeBytes);
+  // This remote shell keeps everything that the other computer sends.
+  const rsyncFlags = [`--rsh=sh -c '"$@" | tee -a ${home.join("traffic")}'`, "--blocking-io"];
+  const other = new Computer("other", { wrap: (argv) => [...argv], rsyncFlags, nowMs: Date.now });
+  const copy = { name: "data", from: home.join("old"), to: home.join("new"), isFile: false };
+  const transfer = new Transfer(other, THIS_MACHINE, [copy]);
+  const { signal } = new AbortController();
+  await transfer.measure(signal);
+  await transfer.begin(signal, () => {});
+  await transfer.complete(signal);
+  await transfer.install();
+
+  expect((await stat(home.join("new/disk"))).size).toBe(sizeBytes);
+  expect((await stat(home.join("traffic"))).size).toBeLessThan(sizeBytes / 10);
 });

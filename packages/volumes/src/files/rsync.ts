@@ -45,6 +45,12 @@ export interface Destination {
   readonly onBytes?: (doneBytes: number) => void;
 }
 
+/** rsync sends the holes of a sparse file as zeros, which are worth compressing on the way to another computer. */
+function listSparseFlags(view: View, to: Destination): string[] {
+  const isRemote = (view.remote ?? to.remote) !== undefined;
+  return isRemote ? ["--sparse", "--compress", "--compress-level=1"] : ["--sparse"];
+}
+
 /** Copies a volume that is in use. {@link copyChanges} corrects whatever this pass gets wrong. */
 export async function preCopy(view: View, to: Destination, listing: Listing, signal: AbortSignal): Promise<void> {
   // A mapped page sets the ctime only when it goes from clean to dirty, so no page may stay dirty from before the
@@ -52,7 +58,7 @@ export async function preCopy(view: View, to: Destination, listing: Listing, sig
   const sync = ["sync", "--file-system", "--", ...view.mounts] as const;
   await runTool(view.remote?.wrap(sync) ?? sync, signal);
   // With --sparse, rsync writes in small pieces, which is much slower.
-  const sparse = listing.hasSparseFiles ? ["--sparse"] : [];
+  const sparse = listing.hasSparseFiles ? listSparseFlags(view, to) : [];
   const sharing = to.sharesWith === undefined ? [] : ["--checksum", `--link-dest=${to.sharesWith}`];
   await runRsync(view, to, [...sparse, ...sharing], signal, { tolerated: PARTIAL });
 }
@@ -73,7 +79,7 @@ export async function copyChanges(
   const mayHaveLinks = isRepeated || to.sharesWith !== undefined;
   await requireRest(view, listing, signal, async () => {
     for (const [isSparse, files] of Map.groupBy(listing.changed, (file) => file.isSparse)) {
-      const how = isSparse ? ["--sparse"] : mayHaveLinks ? [] : ["--inplace"];
+      const how = isSparse ? listSparseFlags(view, to) : mayHaveLinks ? [] : ["--inplace"];
       const which = view.isFile ? [] : ["--from0", "--files-from=-"];
       const input = Buffer.from(files.map(({ name }) => `${name}\0`).join(""), "latin1");
       await runRsync(view, to, [...how, ...which, "--force", "--ignore-times"], signal, { input });
