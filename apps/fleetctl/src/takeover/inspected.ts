@@ -42,6 +42,7 @@ export interface InspectedContainer {
     readonly NetworkMode?: string;
     readonly PidMode?: string;
     readonly IpcMode?: string;
+    readonly Mounts?: readonly { Target: string; VolumeOptions?: { Subpath?: string } }[] | null;
   };
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, unknown>> | null; readonly Ports?: Bindings };
   readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string; RW: boolean }[] | null;

@@ -1,4 +1,5 @@
 // Asks Docker what it has.
+import { posix } from "node:path";
 import { type Computer, DOCKER } from "./computer.ts";
 import type { InspectedContainer, InspectedNetwork, InspectedVolume, Process } from "./inspected.ts";
 
@@ -10,6 +11,8 @@ export interface DockerMount {
   readonly target: string;
   readonly isVolume: boolean;
   readonly isWritable: boolean;
+  /** Set if the container sees only this directory of the volume. */
+  readonly subpath?: string | undefined;
   /** The `driver_opts` with which Docker has created the volume. They may contain a password. */
   readonly driverOptions?: Readonly<Record<string, string>>;
 }
@@ -206,12 +209,14 @@ function describeContainer(
     attachments,
     mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => {
       const volume = volumes.find((one) => one.Name === Name);
+      const asked = found.HostConfig.Mounts?.find(({ Target }) => posix.resolve("/", Target) === Destination);
       return {
         name: Name ?? Source,
         source: Type === "bind" ? Source : volume && locateVolume(volume),
         target: Destination,
         isVolume: Type !== "bind",
         isWritable: RW,
+        subpath: asked?.VolumeOptions?.Subpath || undefined,
         driverOptions: volume?.Options ?? undefined,
       };
     }),

@@ -17,7 +17,7 @@ import { checkDockerMounts } from "./replaced-mounts.ts";
 import { checkSettings } from "./settings.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Situation } from "./situation.ts";
-import { checkFileServers, checkInlineFiles, checkInternalNetworks } from "./stale-containers.ts";
+import { checkFileServers, checkInlineFiles, checkInternalNetworks, checkSubpaths } from "./stale-containers.ts";
 import { checkStoppedContainers, hasReplicas } from "./stopped-services.ts";
 
 export interface Plan extends DataPlan {
@@ -44,6 +44,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkDockerAddresses(situation, findings);
   checkInternalNetworks(situation, findings);
   checkFileServers(situation, findings);
+  checkSubpaths(situation, findings);
   await checkAccess(situation, findings);
   await checkProxies(situation, findings);
   findings.check();

@@ -31,6 +31,7 @@ import {
   checkFileServers,
   checkInlineFiles,
   checkInternalNetworks,
+  checkSubpaths,
   checkVolumeNames,
 } from "./stale-containers.ts";
 import { checkRunningServices, checkStoppedServices } from "./stopped-services.ts";
@@ -86,6 +87,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   await checkProjectFiles(comparison, planned, findings);
   checkVolumeNames(comparison, findings);
   checkFileServers(comparison, findings);
+  checkSubpaths(comparison, findings);
   checkInternalNetworks(comparison, findings);
   checkClosedPorts(comparison, findings);
   const all = await context.services.services();

@@ -68,6 +68,16 @@ export function checkVolumeNames(comparison: Comparison, findings: Findings): vo
       );
 }
 
+/** Refuses a container that mounts a part of a volume. The cluster always mounts all of it. */
+export function checkSubpaths({ docker, replicas }: Comparison, findings: Findings): void {
+  for (const { container } of listSuccessions(replicas, docker.containers))
+    for (const { name, subpath, target } of container.mounts)
+      if (subpath !== undefined)
+        findings.refuse(
+          `${container.name} has only the subpath ${subpath} of ${name} at ${target}. Under Docker, stop it, copy that directory into a volume of its own, and recreate the container with that volume`,
+        );
+}
+
 /** Refuses a volume that the file puts on a file server, while Docker has it on another one or in a directory. */
 export function checkFileServers(comparison: Comparison, findings: Findings): void {
   for (const { mount, definition } of listNamedMounts(comparison)) {

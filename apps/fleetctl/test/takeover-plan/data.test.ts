@@ -146,4 +146,9 @@ describe.skipIf(!isLinux)("the plan for data that is copied or used in place", (
       { source: "./a.conf", path: `${root}/a.conf` },
     ]);
   });
+
+  it("refuses a container that mounts only a part of a volume", async () => {
+    const mounts = [mountOf("shop_data", "/db", { source: `${root}/docker`, subpath: "db" })];
+    await expect(plan({ mounts }, [dataAt("/db", "keelson/db")])).rejects.toThrow("only the subpath db of shop_data");
+  });
 });
