@@ -50,7 +50,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
   for (const { ofKeelson } of inPlace) findings.plan(`use ${ofKeelson} where it is`);
   await checkVolumesByPath(situation, inPlace, findings);
   const backups = situation.skipsBackup === true ? [] : await planBackups(situation, inPlace, findings);
-  for (const other of others) await judgeOther(situation, other, findings);
+  await checkOtherMounts(situation, findings);
   for (const rivals of conflicts)
     findings.refuse(
       `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
@@ -191,9 +191,19 @@ function planCopy(situation: Situation, pair: Pair, from: Probe, to: Probe, find
   return place === undefined || place === to.path ? copy : { ...copy, to: place, link: ofKeelson };
 }
 
-/** Judges a mount that does not become a volume of the cluster. */
-async function judgeOther(situation: Situation, other: OtherMount, findings: Findings): Promise<void> {
-  const { site, forgetData } = situation;
+/** Judges the mounts that do not become volumes of the cluster. */
+export async function checkOtherMounts(situation: Situation, findings: Findings): Promise<void> {
+  const { docker, replicas } = situation;
+  const { pairs, others } = matchData(replicas, docker.containers, docker.volumes);
+  for (const other of others) await judgeOther(situation, other, pairs, findings);
+}
+
+async function judgeOther(
+  { site, forgetData }: Situation,
+  other: OtherMount,
+  pairs: readonly Pair[],
+  findings: Findings,
+): Promise<void> {
   const { container, mount, counterpart } = other;
   const name = nameMount(container, mount);
   const place = `${name} at ${mount.target} of ${container.service}`;
@@ -220,6 +230,11 @@ async function judgeOther(situation: Situation, other: OtherMount, findings: Fin
   }
   if (counterpart?.kind === "sent" && mount.isVolume) return refuse("this deploy would send other files in its place");
   if (counterpart?.kind === "sent") return findings.plan(`send ${place} with each deploy`);
+  const { source } = mount;
+  if (pairs.some(({ ofDocker }) => isWithin(source, ofDocker)))
+    return refuse(
+      "the service would no longer share it. Add a mount to the file. If it comes with volumes_from, list that path among the volumes of the service that lends it",
+    );
   if (!mount.isWritable || isScratchPath(mount.target) || !hasFiles(theirs)) return findings.plan(`leave out ${place}`);
   if (other.isSurplus) return refuse("the file has fewer replicas than Docker has containers. Raise deploy.replicas");
   refuse("the file keeps nothing there. Add a mount to the file");

@@ -105,10 +105,14 @@ export function matchData(
   };
 }
 
-/** A path of the machine has the data of a pair only if it is the same place in our side of that pair. */
+/**
+ * Reports whether a replica gets the data of a mount through a pair. A path of the machine has that data only if it is
+ * the same place in our side of the pair.
+ */
 function covers({ ofDocker, ofKeelson }: Pair, { mount: { source }, counterpart }: OtherMount): boolean {
   if (source === undefined || !isWithin(source, ofDocker)) return false;
-  return counterpart?.kind !== "machine" || counterpart.path === ofKeelson + source.slice(ofDocker.length);
+  if (counterpart === undefined || counterpart.kind === "temporary") return false;
+  return counterpart.kind !== "machine" || counterpart.path === ofKeelson + source.slice(ofDocker.length);
 }
 
 function leaveOutIncluded(pairs: readonly Pair[]): Pair[] {

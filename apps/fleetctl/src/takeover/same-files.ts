@@ -94,9 +94,8 @@ export async function checkLinks({ site, docker }: Comparison, { ofDocker, ofKee
     }
 }
 
-/** Between two servers, each path is copied by itself. So two paths to the same files would stop sharing them. */
+/** Each pair is copied by itself. So two mounts of the same files would stop sharing them. */
 export async function checkShared({ site }: Comparison, pairs: readonly Pair[], findings: Findings): Promise<void> {
-  if (site.address === undefined) return;
   const resolved = await Array.fromAsync(pairs, async ({ ofDocker, ofKeelson }) => ({
     theirs: (await probe(site.docker, ofDocker)).path,
     ours: (await probe(THIS_MACHINE, ofKeelson)).path,

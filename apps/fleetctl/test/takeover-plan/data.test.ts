@@ -151,4 +151,13 @@ describe.skipIf(!isLinux)("the plan for data that is copied or used in place", (
     const mounts = [mountOf("shop_data", "/db", { source: `${root}/docker`, subpath: "db" })];
     await expect(plan({ mounts }, [dataAt("/db", "keelson/db")])).rejects.toThrow("only the subpath db of shop_data");
   });
+
+  it("refuses a mount that would no longer show the files of another one", async () => {
+    const source = `${root}/docker/db`;
+    const mounts = [mountOf("shop_db", "/db", { source }), mountOf("shop_db", "/lent", { source, isWritable: false })];
+    const first = dataAt("/db", "keelson/db");
+    await plan({ mounts }, [first, dataAt("/lent", "keelson/db")]);
+    await expect(plan({ mounts }, [first])).rejects.toThrow("would no longer share it");
+    await expect(plan({ mounts }, [first, dataAt("/lent", "keelson/other")])).rejects.toThrow("would be separate");
+  });
 });
