@@ -13,6 +13,7 @@ import { adoptData } from "./adoption.ts";
 import { keepBootOrder } from "./boot-order.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
+import { checkOtherMounts } from "./data-plan.ts";
 import { Findings } from "./findings.ts";
 import { finishReturn, handBack } from "./hand-back.ts";
 import type { DockerContainer } from "./inventory.ts";
@@ -217,7 +218,9 @@ export class Takeover {
       io.out("Stopping Docker's containers\n");
       await guard.run(formatStop(remembered));
       const stopped = (await readDockerProject(site)).containers;
-      await checkLooseFiles({ ...situation, docker: { ...docker, containers: stopped } }, findings, judged);
+      const atRest = { ...situation, docker: { ...docker, containers: stopped } };
+      await checkLooseFiles(atRest, findings, judged);
+      await checkOtherMounts(atRest, findings);
       findings.check();
       await transfer.complete(io.signal);
       await backup.complete(io.signal);
