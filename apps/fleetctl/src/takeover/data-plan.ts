@@ -22,6 +22,7 @@ import {
 } from "./matching.ts";
 import { checkOtherProjects } from "./other-projects.ts";
 import { hasFiles, type Probe, probe, probeVolume } from "./paths.ts";
+import { checkPrivateParents } from "./private-parents.ts";
 import { locateBackups, readRecords } from "./record.ts";
 import { checkCopiedInputs, checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
 import { checkWrittenSecrets } from "./sent-files.ts";
@@ -102,7 +103,9 @@ async function planPairs(situation: Situation, pairs: readonly Pair[], findings:
         `the volume ${name} stands for ${ofDocker}, but the file does not say so, and the services would get a copy. Mount ${ofDocker} by its path instead, and run docker compose up -d`,
       );
     else {
-      copies.push(planCopy(situation, pair, from, to, findings));
+      const copy = planCopy(situation, pair, from, to, findings);
+      copies.push(copy);
+      await checkPrivateParents(situation, copy, findings);
       await checkLinks(situation, pair, findings);
     }
   }

@@ -1,4 +1,4 @@
-import { chmod, symlink, utimes } from "node:fs/promises";
+import { chmod, mkdtempDisposable, symlink, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { parseMountTable, readMountTable } from "@keelson/host/proc";
 import { beforeEach, describe, expect, it, vi } from "vitest";
@@ -7,6 +7,7 @@ import { Findings } from "../../src/takeover/findings.ts";
 import { checkHostPaths } from "../../src/takeover/host-paths.ts";
 import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
+import { checkPrivateParents } from "../../src/takeover/private-parents.ts";
 import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
 import {
@@ -159,5 +160,23 @@ describe.skipIf(!isLinux)("the plan between two servers", () => {
     };
     expect(check("uploads")).toEqual([]);
     expect(check("conf")).toEqual([expect.stringContaining("conf/app.env would exist twice")]);
+  });
+
+  it("refuses a copy that would lose the protection of a directory above it", async () => {
+    // The project's own directory is closed to other accounts, so the copy needs a place outside of it.
+    await using open = await mkdtempDisposable("/tmp/open-");
+    await chmod(open.path, 0o755);
+    server.address = "root@old.example";
+    const copy = { name: "/opt/files", from: `${root}/docker/db`, to: `${open.path}/files`, isFile: false };
+    const check = async () => {
+      const findings = new Findings();
+      await checkPrivateParents(describeSituation({}, []), copy, findings);
+      return findings.problems;
+    };
+    await chmod(copy.from, 0o755);
+    await chmod(join(root, "docker"), 0o700);
+    expect(await check()).toEqual([expect.stringContaining(`${root}/docker keeps the accounts`)]);
+    await chmod(open.path, 0o750);
+    expect(await check()).toEqual([]);
   });
 });
