@@ -21,6 +21,7 @@ import { describeReturn, describeSuccess, UNDECIDED } from "./messages.ts";
 import { isDockerNewer, readFingerprints } from "./newer-data.ts";
 import { listOriginPaths, storeOrigin } from "./origin.ts";
 import { checkLooseFiles, type Plan, planTakeover, requireContainers } from "./plan.ts";
+import { digestProject, requireSameProject } from "./project-digest.ts";
 import {
   hasRunSince,
   listReturning,
@@ -120,6 +121,7 @@ export class Takeover {
         `Docker has not run ${name} since it was taken over, so the cluster has the newer data. Deploy without --from-docker`,
       );
     if (switched === undefined) requireContainers(site, project, docker);
+    else requireSameProject(project, switched, flags.forgetData ?? []);
     return new Takeover({ context, site, project, flags, docker, earlier, switched });
   }
 
@@ -239,6 +241,7 @@ export class Takeover {
         paths: [...new Set([...plan.paths, ...used])],
         services: services.map(({ name }) => name),
         fingerprints: await readFingerprints(site.docker, sources),
+        projectDigest: digestProject(project),
         origin,
       };
       if (hasRunSince(record, (await readDockerProject(site)).containers))

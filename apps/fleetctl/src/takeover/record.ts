@@ -36,6 +36,8 @@ export interface TakeoverRecord {
   readonly services: readonly string[];
   /** Checksums of Docker's side of the copies when the takeover or the way back began, by path. Missing in release 0.6.0. */
   readonly fingerprints?: Readonly<Record<string, string>>;
+  /** A checksum of the settings that the takeover has checked. Missing in release 0.6.0. */
+  readonly projectDigest?: string;
   /** The origin that the cluster stores. The script rt-forward looks for its `keepsPorts`. Missing in release 0.6.0. */
   readonly origin?: StoredOrigin;
 }

@@ -16,7 +16,7 @@ import type { Comparison } from "./situation.ts";
 const PRINT_FILE = `${DOCKER} cp -L "$1:$2" - 2>/dev/null | tar -xOf - 2>/dev/null || :`;
 
 /** Returns the secrets and configs of a service that come from a variable or from the Compose file, by their paths. */
-function listInlineFiles(project: Project, service: string): Map<string, string> {
+export function listInlineFiles(project: Project, service: string): Map<string, string> {
   const files = new Map<string, string>();
   for (const { target, definition } of listSecretsAndConfigs(project, service)) {
     const variable = definition?.peek("environment")?.text;

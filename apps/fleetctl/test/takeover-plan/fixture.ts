@@ -46,10 +46,10 @@ export async function write(path: string, text: string): Promise<void> {
   await writeFile(join(root, path), text);
 }
 
-export function openProject() {
+export function openProject(env: Record<string, string> = { GIVEN: "secret" }) {
   const { signal } = new AbortController();
   const host = { readFile: async () => undefined, quadletFiles: async () => [], warn: () => {}, signal };
-  return readProject(host, { GIVEN: "secret" }, { paths: [root] });
+  return readProject(host, env, { paths: [root] });
 }
 
 export function describeSituation(

@@ -6,6 +6,7 @@ import { Findings } from "../../src/takeover/findings.ts";
 import { checkOwnHostNames } from "../../src/takeover/identity.ts";
 import type { Process } from "../../src/takeover/inspected.ts";
 import { requireContainers } from "../../src/takeover/plan.ts";
+import { digestProject, requireSameProject } from "../../src/takeover/project-digest.ts";
 import { listChanges } from "../../src/takeover/settings.ts";
 import type { Site } from "../../src/takeover/site.ts";
 import { checkFileServers } from "../../src/takeover/stale-containers.ts";
@@ -140,5 +141,12 @@ describe.skipIf(!isLinux)("the plan for containers that differ from the files", 
     const same = { ...image, Env: ["PATH=/bin", "PASSWORD=secret"] };
     const services = [...openProject().services.values()];
     expect(services.flatMap((service) => listChanges(service, { ...same, ...present }, image))).toEqual(changes);
+  });
+
+  it("lets a takeover continue only with the variables that it began with", () => {
+    const record = { projectDigest: digestProject(openProject()) };
+    requireSameProject(openProject(), record, []);
+    expect(() => requireSameProject(openProject({}), record, [])).toThrow("--forget-data shop:settings");
+    requireSameProject(openProject({}), record, ["shop:settings"]);
   });
 });
