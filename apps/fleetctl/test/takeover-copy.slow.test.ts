@@ -113,7 +113,11 @@ it.skipIf(!isSupported)("does not send the holes of a sparse file to another com
   await truncate(home.join("old/disk"), sizeBytes);
   // This remote shell keeps everything that the other computer sends.
   const rsyncFlags = [`--rsh=sh -c '"$@" | tee -a ${home.join("traffic")}'`, "--blocking-io"];
-  const other = new Computer("other", { wrap: (argv) => [...argv], rsyncFlags, nowMs: Date.now });
+  const other = new Computer("other", {
+    wrap: ([program, ...args]) => [program, ...args],
+    rsyncFlags,
+    nowMs: Date.now,
+  });
   const copy = { name: "data", from: home.join("old"), to: home.join("new"), isFile: false };
   const transfer = new Transfer(other, THIS_MACHINE, [copy]);
   const { signal } = new AbortController();
