@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
-import { expect, it } from "vitest";
-import { THIS_MACHINE } from "./computer.ts";
+import { expect, it, vi } from "vitest";
+import { Computer, THIS_MACHINE } from "./computer.ts";
 import { Findings } from "./findings.ts";
 import { checkDockerAddresses, checkOwnAddresses, findOneSided } from "./named-addresses.ts";
 import { describeNetworks, KEELSON } from "./sides.ts";
@@ -39,9 +39,29 @@ it.skipIf(!isLinux)("searches configuration files in both directions, but no log
     await check(comparison as unknown as Comparison, findings);
     return findings.problems;
   };
-  expect(await listProblems(checkDockerAddresses)).toEqual([
-    expect.stringContaining("pg_hba.conf names 172.18.0.0/16"),
+  expect((await listProblems(checkDockerAddresses)).toSorted()).toEqual([
+    expect.stringContaining("pg_hba.conf names 172.18.0.0/16, but"),
+    expect.stringContaining("site.conf names 172.16.0.0/16, which would then also mean"),
   ]);
-  expect(await listProblems(checkOwnAddresses)).toEqual([expect.stringContaining("site.conf names 172.16.0.0/16")]);
+  expect((await listProblems(checkOwnAddresses)).toSorted()).toEqual([
+    expect.stringContaining("pg_hba.conf names 172.18.0.0/16, which would then also mean"),
+    expect.stringContaining("site.conf names 172.16.0.0/16, but"),
+  ]);
   expect(await listProblems(checkDockerAddresses, ["db:addresses"])).toEqual([]);
+});
+
+it("refuses a setting that names the server which the project leaves", async () => {
+  const old = new Computer("old.example", { wrap: () => ["false"], rsyncFlags: [], nowMs: Date.now });
+  vi.spyOn(old, "run").mockResolvedValue("203.0.113.12\n10.8.0.1\n");
+  using _ = vi.spyOn(THIS_MACHINE, "run").mockResolvedValue("203.0.113.11\n10.8.0.1\n");
+  const process = { Env: ["DB_URL=postgres://203.0.113.12:5432/shop", "VPN=10.8.0.1", "MAIL=203.0.113.120"] };
+  const comparison = {
+    site: { docker: old },
+    docker: { containers: [containerOf("web", { process })] },
+    replicas: [{ service: "web", index: 1, mounts: [] }],
+    forgetData: [],
+  };
+  const findings = new Findings();
+  await checkDockerAddresses(comparison as unknown as Comparison, findings);
+  expect(findings.problems).toEqual([expect.stringContaining("DB_URL of shop-web-1 names 203.0.113.12")]);
 });
