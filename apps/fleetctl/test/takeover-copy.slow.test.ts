@@ -114,7 +114,7 @@ it.skipIf(!isSupported)("does not send the holes of a sparse file to another com
   // This remote shell keeps everything that the other computer sends.
   const rsyncFlags = [`--rsh=sh -c '"$@" | tee -a ${home.join("traffic")}'`, "--blocking-io"];
   const other = new Computer("other", {
-    wrap: ([program, ...args]) => [program, ...args],
+    wrap: (argv) => ["env", ...argv],
     rsyncFlags,
     nowMs: Date.now,
   });
