@@ -31,6 +31,7 @@ it.skipIf(!isLinux)("searches configuration files in both directions, but no log
   await writeFile(`${path}/data/pg_hba.conf`, "host all all 127.0.0.1/32 trust\nhost all all 172.18.0.0/16 md5\n");
   await writeFile(`${path}/access.log`, "172.18.0.1 GET /\n172.16.3.1 GET /\n");
   await writeFile(`${path}/site.conf`, "set_real_ip_from 172.16.0.0/16;\n");
+  await writeFile(`${path}/both.conf`, "allow 172.18.0.0/16;\nallow 172.16.0.0/16;\n");
   const listProblems = async (check: typeof checkOwnAddresses, forgetData: string[] = []) => {
     const containers = [containerOf("db", { attachments: [NETWORK], mounts: [mountOf(path, "/db")] })];
     const replicas = [{ service: "db", index: 1, mounts: [{ target: "/db", kind: "data", path }] }];

@@ -78,14 +78,16 @@ async function listOnlyOf(server: Computer, other: Computer): Promise<string[]> 
 
 /** Returns what is wrong with a setting, and the remedy. */
 function judge(text: string, { container, source, from, to, subnets, leftBehind }: Move): string | undefined {
-  const stale = listRanges(text).find((range) => leftBehind.includes(range));
+  const ranges = listRanges(text);
+  const stale = ranges.find((range) => leftBehind.includes(range));
   if (stale !== undefined)
     return `names ${stale}, an address of ${source.name}, which the project leaves. If that means one of its services, write the service's name instead`;
   if (container.attachments.every((network) => network.subnets.length === 0)) return undefined;
   const lost = findOneSided(text, from, to);
   if (lost !== undefined)
     return `names ${lost}, but the containers would get addresses in ${subnets}. If that is a list, add this range to it. If it is an address to call, write a name instead`;
-  const gained = findOneSided(text, to, from);
+  // A list that names both sides has been prepared for the move.
+  const gained = ranges.some(from.names) ? undefined : ranges.find(to.names);
   if (gained === undefined) return undefined;
   return `names ${gained}, which would then also mean the containers, and the visitors who come through one. They get addresses in ${subnets}. If that is a list of clients, leave this range out`;
 }
