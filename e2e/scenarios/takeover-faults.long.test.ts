@@ -40,6 +40,11 @@ const SITE = `services:
     command: sh -c 'test $$(hostname) != site-web-1 -o ! -e /www/files/breaks && exec httpd -f -h /www; for d in /www/*/; do echo last >$$d/page; done; exit 1'
     ports: ["8080:80"]
     volumes: [/www/anonymous, "./my files:/www/files", /srv/private/site:/www/absolute]`;
+const QUEUE = `services:
+  worker:
+    image: queue
+    deploy: { replicas: 2 }
+    command: [sh, -c, 'trap "echo unfinished >/spool/job; exit" TERM; while sleep 0.2; do :; done']`;
 const WIKI = "services: {wiki: {image: box, command: 'true', volumes: [pages:/pages]}}\nvolumes: {pages: {}}";
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 const ALBUM = "services: {web: {image: box, init: true, command: httpd -f, volumes: [./uploads:/uploads]}}";
@@ -305,6 +310,15 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
       systemctl enable pool`);
     expect(await inNotes(TAKE_OVER)).toContain("make fleetd wait for pool.service at boot");
     expect(await inNotes("systemctl show --property=After fleetd")).toContain("pool.service");
+  });
+
+  it("leaves no file behind that a container writes to an empty volume when it stops", async () => {
+    const inQueue = (script: string) => servers.on("m1", `mkdir -p queue; cd queue\n${script}`);
+    await inQueue(`cat >compose.yaml <<'EOF'\n${QUEUE}\nEOF
+      printf 'FROM box\\nVOLUME /spool' | docker build -t queue -; docker compose up -d`);
+    await expect(inQueue(TAKE_OVER)).rejects.toThrow("--forget-data queue-worker-1:/spool");
+    expect(await inQueue("docker exec queue-worker-1 cat /spool/job")).toBe("unfinished\n");
+    await inQueue("docker compose down --volumes");
   });
 
   it("does not give Docker's image the data that a new one may have migrated", async () => {
