@@ -157,12 +157,12 @@ export function listReaders(containers: readonly DockerContainer[], sources: rea
   return listUsers(containers, sources).filter(mayRun);
 }
 
-/** Returns the running containers of a project that share a network with a running one of another project. A takeover would cut that connection. */
+/** Returns those of some containers that share a network with a running one of another project. A takeover would cut that connection. */
 export function listNeighbours(own: readonly DockerContainer[], others: readonly DockerContainer[]) {
   return own.flatMap((container) =>
     container.networks.flatMap((network) => {
       const other = others.find(({ isRunning, networks }) => isRunning && networks.includes(network));
-      return container.isRunning && other !== undefined ? { container, network, other } : [];
+      return other === undefined ? [] : { container, network, other };
     }),
   );
 }

@@ -9,12 +9,14 @@ type Member = Succession<NewReplica>;
 
 export function checkNetworks(situation: Situation, findings: Findings): void {
   const { docker, replicas } = situation;
-  for (const { container, network, other } of listNeighbours(docker.containers, docker.others))
+  const moving = listSuccessions(replicas, docker.containers);
+  // The user may have stopped the project only for the takeover.
+  const active = docker.containers.filter((one) => one.isRunning || moving.some(({ container }) => container === one));
+  for (const { container, network, other } of listNeighbours(active, docker.others))
     findings.refuse(
       `${container.name} shares the network ${network} with ${other.name}, which would stay with Docker and could no longer reach it. Stop that container, or accept this with: docker network disconnect ${network} ${container.name}`,
     );
   checkPeers(situation, findings);
-  const moving = listSuccessions(replicas, docker.containers);
   for (const { container } of moving)
     for (const { name, driver } of container.attachments.filter((network) => network.driver !== "bridge"))
       findings.refuse(

@@ -71,4 +71,11 @@ describe.skipIf(!isLinux)("the plan for services that are stopped, inactive or w
     await expect(plan({}, [])).rejects.toThrow("Run docker compose stop first");
     await expect(plan({ isRunning: false }, [])).resolves.toMatchObject({ copies: [] });
   });
+
+  it("does not cut a stopped project off from the proxy of another one", async () => {
+    const situation = describeSituation({ isRunning: false, networks: ["edge"] }, []);
+    const others = [containerOf("proxy", { project: "edge", networks: ["edge"] })];
+    const shared = planTakeover({ ...situation, docker: { ...situation.docker, others } });
+    await expect(shared).rejects.toThrow("shares the network edge");
+  });
 });
