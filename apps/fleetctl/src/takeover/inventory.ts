@@ -181,6 +181,9 @@ function describeContainer(
   const mounts = (found.Mounts ?? []).filter(({ Type }) => Type !== "tmpfs");
   const joined = Object.keys(found.NetworkSettings.Networks ?? {}).filter((name) => name !== "host" && name !== "none");
   const attachments = networks.filter(({ name }) => joined.includes(name));
+  // Docker publishes no port of a container that has only internal networks, whatever it has asked for.
+  const isCutOff = attachments.length > 0 && attachments.every(({ isInternal }) => isInternal);
+  const usualAddress = attachments.find(({ address }) => address !== undefined)?.address;
   return {
     id: found.Id,
     name: found.Name.replace(/^\//, ""),
@@ -202,7 +205,7 @@ function describeContainer(
     hostName: found.Config.Hostname,
     hostsFile: found.HostsPath,
     startedAt: found.State.StartedAt,
-    ports: listPorts(found, attachments.find(({ address }) => address !== undefined)?.address),
+    ports: isCutOff ? [] : listPorts(found, usualAddress),
     usesHostNetwork: "host" in (found.NetworkSettings.Networks ?? {}),
     networks: joined.filter((name) => name !== "bridge"),
     peers: listPeers(found),
