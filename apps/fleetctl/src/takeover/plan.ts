@@ -9,6 +9,7 @@ import { Findings } from "./findings.ts";
 import { checkHostPaths } from "./host-paths.ts";
 import { checkDockerHostNames, checkGateways } from "./identity.ts";
 import { restartsAlways } from "./inventory.ts";
+import { checkLinkedTargets } from "./linked-targets.ts";
 import { type Changes, explainLooseFiles, listLooseFiles, readChanges, selectNewLines } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkDockerAddresses } from "./named-addresses.ts";
@@ -38,6 +39,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   const data = await planData(situation, findings);
   await checkHostPaths(situation, findings);
   await checkDockerMounts(situation, findings);
+  await checkLinkedTargets(situation, findings);
   await checkLooseFiles(situation, findings);
   await checkDockerHostNames(situation, findings);
   await checkGateways(situation, findings);

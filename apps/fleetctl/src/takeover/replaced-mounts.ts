@@ -7,7 +7,6 @@ import { isBelow, isWithin } from "@keelson/volumes/copy";
 import { type Computer, THIS_MACHINE } from "./computer.ts";
 import type { Findings } from "./findings.ts";
 import { type DockerContainer, isInDataRoot } from "./inventory.ts";
-import { checkLinkedTargets } from "./linked-targets.ts";
 import { listSuccessions } from "./matching.ts";
 import { probe } from "./paths.ts";
 import { isOfSystem } from "./same-files.ts";
@@ -82,7 +81,6 @@ export async function checkDockerMounts({ site, docker, replicas, forgetData }: 
     );
     if (pid === undefined) continue;
     await check(site.docker, { name, pid, mounts }, forgetData, findings);
-    await checkLinkedTargets(site.docker, container, `/proc/${pid}/root`, findings);
     checkLateDisks(container, await listMountPoints(site.docker, pid), findings);
   }
 }

@@ -15,6 +15,7 @@ import { listDeployedReplicas } from "./deployed-replicas.ts";
 import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
+import { checkLinkedTargets } from "./linked-targets.ts";
 import { isOfCluster, isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair } from "./matching.ts";
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
@@ -102,6 +103,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const replaced = site.address === undefined ? planned.map(({ to }) => to) : [];
   checkSharedPaths(services, units, [...leaving, ...replaced], situation.forgetData, findings);
   checkPathsOfCluster(comparison, planned, findings);
+  await checkLinkedTargets(comparison, findings);
   await checkShared(comparison, pairs, findings);
   await checkServerDirectories(comparison, findings);
   await checkOwnHostNames(comparison, findings);

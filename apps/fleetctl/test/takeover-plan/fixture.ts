@@ -61,7 +61,7 @@ export function describeSituation(
   const run = docker.run.bind(docker);
   vi.spyOn(docker, "run").mockImplementation(async (script, ...rest) => {
     if (script.includes("HasBeenManuallyStopped")) return rest[0]?.[0] === "told-to-stop" ? "yes" : "";
-    if (script.includes("docker.service")) return "";
+    if (script.includes("docker.service") || script.includes(" export ")) return "";
     if (script.includes("daemon.json")) return server.daemonJson;
     if (script.includes('$5 == "/"')) return server.rootMount;
     return / diff /.test(script) ? server.changes : await run(script, ...rest);
