@@ -38,6 +38,7 @@ export {
 export { identifyAdvice } from "./core/advice-id.ts";
 export { requirementsOf } from "./core/proposal.ts";
 export { explainUnit } from "./credentials/core/unit.ts";
+export { explainLoss, readLayout } from "./data/core/losses.ts";
 export { isData, listMachinePaths, listUnnamedTargets, listVolumes, nameVolume, overlap } from "./data/core/volumes.ts";
 export { proposeOneOff } from "./jobs/core/one-off.ts";
 export { parseSchedule } from "./jobs/core/parse-schedule.ts";

@@ -152,6 +152,7 @@ export class Takeover {
       replicas: definitions.flatMap((definition) => listReplicas(project, definition)),
       volumes: (await context.services.call("listVolumes", {})).volumes,
       forgetData: flags.forgetData ?? [],
+      onNewImages: flags.hasNewImages ? definitions : [],
       skipsBackup: flags.skipsBackup,
       hasCertificates: ingress.acme !== undefined || ingress.certificates.length > 0,
     };

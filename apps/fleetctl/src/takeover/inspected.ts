@@ -14,6 +14,8 @@ export interface Process {
   readonly Hostname?: string;
   readonly Domainname?: string;
   readonly Labels?: Texts;
+  /** By their mount points. */
+  readonly Volumes?: Readonly<Record<string, unknown>> | null;
 }
 
 /** Returns what `hostname -f` prints in a container. */

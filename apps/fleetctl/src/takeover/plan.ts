@@ -13,6 +13,7 @@ import { checkLinkedTargets } from "./linked-targets.ts";
 import { type Changes, explainLooseFiles, listLooseFiles, readChanges, selectNewLines } from "./loose-files.ts";
 import { listSuccessions } from "./matching.ts";
 import { checkDockerAddresses } from "./named-addresses.ts";
+import { checkNewImages } from "./new-images.ts";
 import { checkProxies } from "./proxies.ts";
 import { checkDockerMounts } from "./replaced-mounts.ts";
 import { checkSettings } from "./settings.ts";
@@ -37,6 +38,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   await checkDaemonSettings(situation, findings);
   const awaited = await planBootOrder(situation, findings);
   const data = await planData(situation, findings);
+  checkNewImages(situation, situation.onNewImages ?? [], findings);
   await checkHostPaths(situation, findings);
   await checkDockerMounts(situation, findings);
   await checkLinkedTargets(situation, findings);

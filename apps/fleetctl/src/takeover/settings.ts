@@ -38,7 +38,7 @@ function listUnreadFiles(project: Project, { directory, files }: DockerContainer
   return names.map((file) => posix.relative(directory, file)).filter((name) => !read.includes(name));
 }
 
-function readVariables({ Env }: Process): Map<string, string> {
+export function readVariables({ Env }: Process): Map<string, string> {
   const assignments = (Env ?? []).filter((text) => text.includes("="));
   return new Map(assignments.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)]));
 }

@@ -1,6 +1,7 @@
 import type { Project, ProjectOptions } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
 import type { Context } from "../io.ts";
+import type { Revision } from "./new-images.ts";
 import type { NewReplica, Replica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Copy } from "./transfer.ts";
@@ -24,6 +25,8 @@ export interface Situation extends Comparison {
   readonly replicas: readonly NewReplica[];
   /** The volumes of the cluster. */
   readonly volumes: readonly VolumeEntity[];
+  /** The services, if the user has asked for other images than Docker's. */
+  readonly onNewImages?: readonly Revision[];
   readonly skipsBackup?: boolean;
   /** Whether the ingress has certificates, or gets them with ACME. */
   readonly hasCertificates?: boolean;
