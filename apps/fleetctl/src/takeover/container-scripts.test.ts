@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { DOCKER } from "./computer.ts";
 import { formatDisable, formatRestore, formatStop } from "./container-scripts.ts";
 import { containerOf } from "./testing.ts";
 
@@ -9,7 +8,7 @@ const CONTAINERS = [
   containerOf("db", { restart: "on-failure:3" }),
   containerOf("cache"),
 ];
-const listCommands = (script: string) => script.split(`${DOCKER} `).flatMap((part) => /^.*(?= >)/.exec(part) ?? []);
+const listCommands = (script: string) => script.match(/\b(?:stop|start|update|await_health) [^>|]+(?= [>|])/g);
 
 it("stops an application before its database", () => {
   expect(listCommands(formatStop(CONTAINERS))).toEqual(["stop web", "stop db cache"]);
@@ -31,4 +30,14 @@ it("restores the policies, and starts only what was running", () => {
 it("stops containers that depend on each other together", () => {
   const circle = [containerOf("a", { dependsOn: ["b"] }), containerOf("b", { dependsOn: ["a"] })];
   expect(listCommands(formatStop(circle))).toEqual(["stop a b"]);
+});
+
+it("waits for a healthy database, even if only a finished task connects it to the application", () => {
+  const containers = [
+    containerOf("web", { dependsOn: ["migrate"] }),
+    containerOf("migrate", { dependsOn: ["db"], needsHealthy: ["db"], isRunning: false }),
+    containerOf("db"),
+  ];
+  expect(listCommands(formatRestore(containers))).toEqual(["start db", "await_health db", "start web"]);
+  expect(listCommands(formatStop(containers))).toEqual(["stop web", "stop db"]);
 });

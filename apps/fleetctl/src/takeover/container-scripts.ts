@@ -5,7 +5,7 @@ import type { DockerContainer } from "./inventory.ts";
 /** What a takeover remembers of a container, so that it can leave it as it was. */
 export type Remembered = Pick<
   DockerContainer,
-  "id" | "service" | "dependsOn" | "restart" | "isRunning" | "isOneOff" | "startedAt"
+  "id" | "service" | "dependsOn" | "needsHealthy" | "restart" | "isRunning" | "isOneOff" | "startedAt"
 >;
 
 /** Returns the containers in groups that can start together, with dependencies first. */
@@ -17,13 +17,15 @@ function groupByDependencies(containers: readonly Remembered[]): Remembered[][] 
   return rest.length === 0 ? [] : [rest];
 }
 
+const selectRunning = (containers: readonly Remembered[]) => containers.filter(({ isRunning }) => isRunning);
+
 const formatDocker = (words: readonly string[], containers: readonly Remembered[]): string =>
   containers.length === 0 ? ":" : `${DOCKER} ${joinWords([...words, ...containers.map(({ id }) => id)])} >/dev/null`;
 
 /** An application stops before its database, as with `docker compose stop`. */
 export function formatStop(containers: readonly Remembered[]): string {
-  const groups = groupByDependencies(containers.filter(({ isRunning }) => isRunning)).toReversed();
-  return [":", ...groups.map((group) => formatDocker(["stop"], group))].join(" && ");
+  const groups = groupByDependencies(containers).toReversed();
+  return [":", ...groups.map((group) => formatDocker(["stop"], selectRunning(group)))].join(" && ");
 }
 
 /** Keeps the containers from starting when Docker or its computer starts. Docker writes that to its disk before it answers. */
@@ -35,6 +37,17 @@ export function formatDisable(containers: readonly Remembered[]): string {
 /** The cluster's proxy may hold a port for a moment after its service has gone. */
 const RETRY = 'retry() { for pause in 1 2 4 8; do "$@" 2>/dev/null && return; sleep $pause; done; "$@"; }';
 
+/** Waits up to five minutes until Docker has judged the health of some containers. */
+const AWAIT_HEALTH = `await_health() { for second in $(seq 300); do ${DOCKER} inspect --format '{{with .State.Health}}{{.Status}}{{end}}' "$@" | grep -q starting || return 0; sleep 1; done; }`;
+
+/** Starts the running containers of a group. As with `docker compose up`, they first wait for `service_healthy`. */
+function listStartSteps(group: readonly Remembered[], all: readonly Remembered[]): string[] {
+  const needed = group.flatMap(({ needsHealthy = [] }) => needsHealthy);
+  const awaited = selectRunning(all).filter(({ service }) => needed.includes(service));
+  const waiting = awaited.length === 0 ? [] : [joinWords(["await_health", ...awaited.map(({ id }) => id)])];
+  return [...waiting, `retry ${formatDocker(["start"], selectRunning(group))}`];
+}
+
 /** Gives the containers their restart policies back, and starts those that were running. One failure does not stop the rest. */
 export function formatRestore(containers: readonly Remembered[]): string {
   const own = containers.filter(({ isOneOff }) => !isOneOff);
@@ -44,9 +57,8 @@ export function formatRestore(containers: readonly Remembered[]): string {
   );
   const steps = [
     ...[...policies].map(([policy, group]) => formatDocker(["update", `--restart=${policy}`], group)),
-    ...groupByDependencies(own.filter(({ isRunning }) => isRunning)).map(
-      (group) => `retry ${formatDocker(["start"], group)}`,
-    ),
+    // A task that has finished does not run again, but what depends on it still comes after what it depends on.
+    ...groupByDependencies(own).flatMap((group) => listStartSteps(group, own)),
   ];
-  return [RETRY, "status=0", ...steps.map((step) => `${step} || status=1`), "[ $status = 0 ]"].join("; ");
+  return [RETRY, AWAIT_HEALTH, "status=0", ...steps.map((step) => `${step} || status=1`), "[ $status = 0 ]"].join("; ");
 }

@@ -54,6 +54,8 @@ export interface DockerContainer {
   /** Whether `docker compose run` has made it. */
   readonly isOneOff: boolean;
   readonly dependsOn: readonly string[];
+  /** Those of them that must be healthy before it starts. */
+  readonly needsHealthy?: readonly string[] | undefined;
   readonly imageName: string;
   readonly imageId: string;
   readonly process: Process;
@@ -194,6 +196,7 @@ function describeContainer(
     number: Number(label("container-number") ?? 1),
     isOneOff: label("oneoff") === "True",
     dependsOn: label("depends_on")?.match(/(?<=^|,)[^:,]+/g) ?? [],
+    needsHealthy: label("depends_on")?.match(/(?<=^|,)[^:,]+(?=:service_healthy)/g) ?? [],
     imageName: found.Config.Image,
     imageId: found.Image,
     process: found.Config,

@@ -85,10 +85,10 @@ export function listReturning({ phase, copies }: TakeoverRecord): readonly Copy[
 
 /** @param earlier the record of an earlier attempt, which may have turned the container's restart policy off */
 export function remember(container: DockerContainer, earlier?: TakeoverRecord): Remembered {
-  const { id, service, dependsOn, isRunning, isOneOff, startedAt } = container;
+  const { id, service, dependsOn, needsHealthy, isRunning, isOneOff, startedAt } = container;
   const original = earlier?.containers.find((one) => one.id === id)?.restart;
   const restart = container.restart === "no" ? (original ?? "no") : container.restart;
-  return { id, service, dependsOn, restart, isRunning, isOneOff, startedAt };
+  return { id, service, dependsOn, needsHealthy, restart, isRunning, isOneOff, startedAt };
 }
 
 /** Reports whether any of a project's containers has started since the takeover stopped them. Docker's data may then be newer than the copy. */
