@@ -316,7 +316,7 @@ export class Takeover {
       );
       throw error;
     }
-    io.err(await describeReturn(site));
+    io.err(await describeReturn(site, record));
   }
 }
 

@@ -3,9 +3,11 @@ import type { Definition } from "@keelson/services/definition";
 import { publishedPorts } from "@keelson/unit";
 import { isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import { THIS_MACHINE } from "./computer.ts";
+import type { Remembered } from "./container-scripts.ts";
+import type { DockerContainer } from "./inventory.ts";
 import { hasFiles, probe } from "./paths.ts";
 import { locateBackups, type TakeoverRecord } from "./record.ts";
-import type { Site } from "./site.ts";
+import { readDockerProject, type Site } from "./site.ts";
 
 export const UNDECIDED =
   "Docker's containers stay stopped, because the services may have newer data. Repeat the command to finish the takeover, or go back with fleetctl destroy --to-docker";
@@ -34,7 +36,23 @@ export async function describeSuccess(
   return (publishing.length > 0 ? pause : "") + moved.join("") + (await describeBackups(site)) + done;
 }
 
-export async function describeReturn(site: Site): Promise<string> {
-  const done = `${site.project} runs on Docker again, with everything that the services have written meanwhile.`;
-  return (await describeBackups(site)) + done;
+/**
+ * Says how a failed takeover has left the application.
+ * @param containers as they are now
+ */
+export function describeOutcome(
+  project: string,
+  before: readonly Remembered[],
+  containers: readonly DockerContainer[],
+): string {
+  const wanted = before.filter(({ isRunning, isOneOff }) => isRunning && !isOneOff);
+  const isUp = wanted.every(({ id }) => containers.some((one) => one.id === id && one.isRunning));
+  const data = "with everything that the services have written meanwhile";
+  if (wanted.length > 0 && isUp) return `${project} runs on Docker again, ${data}.`;
+  return `Docker has ${project} again, ${data}, but is not running all of it. Start it with docker compose up -d.`;
+}
+
+export async function describeReturn(site: Site, record: TakeoverRecord): Promise<string> {
+  const { containers } = await readDockerProject(site);
+  return (await describeBackups(site)) + describeOutcome(site.project, record.containers, containers);
 }
