@@ -13,6 +13,7 @@ import {
   isOfCluster,
   isOnlyRead,
   listReaders,
+  listSources,
   listSuccessions,
   listWriters,
   matchData,
@@ -56,7 +57,7 @@ export async function planData(situation: Situation, findings: Findings): Promis
     findings.refuse(
       `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
     );
-  for (const { name } of listWriters(docker.others, pairs))
+  for (const { name } of listWriters(docker.others, listSources(pairs)))
     findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
   const copied = pairs.filter((pair) => !inPlace.includes(pair));
   checkReaders(situation, copied, others, findings);
@@ -136,7 +137,7 @@ function checkReaders(
   others: readonly OtherMount[],
   findings: Findings,
 ): void {
-  const sources = copied.map(({ ofDocker }) => ofDocker);
+  const sources = listSources(copied);
   // A service may also read Docker's volumes by their paths, as many backup programs do.
   const own = others.filter(({ counterpart }) => counterpart?.kind === "machine");
   const readers = [...docker.others, ...own.map(({ container, mount }) => ({ ...container, mounts: [mount] }))];

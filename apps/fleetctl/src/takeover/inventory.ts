@@ -8,6 +8,8 @@ export interface DockerMount {
   readonly name: string;
   /** Undefined for storage that is no directory of that computer, such as NFS or the volume of a plugin. */
   readonly source: string | undefined;
+  /** The source without its symbolic links, if it has any. */
+  readonly realSource?: string | undefined;
   readonly target: string;
   readonly isVolume: boolean;
   readonly isWritable: boolean;
@@ -122,11 +124,25 @@ export async function readInventory(docker: Computer, program = DOCKER): Promise
   const networks = (await inspect<InspectedNetwork>("network", "network ls")).map(describeNetwork);
   const paths = new Map(volumes.map((volume) => [volume.Name, locateVolume(volume)]));
   const dataRoot = (await docker.run(`${program} info --format '{{.DockerRootDir}}'`)).trim();
+  const described = containers.map((container) => describeContainer(container, volumes, networks));
   return {
-    containers: containers.map((container) => describeContainer(container, volumes, networks)),
+    containers: await addRealSources(docker, described),
     volumes: paths,
     dataRoot: dataRoot.startsWith("/") ? dataRoot : undefined,
   };
+}
+
+/** Two mounts can share their files through a link, as when /var/lib/docker leads to a larger disk. */
+async function addRealSources(docker: Computer, containers: readonly DockerContainer[]): Promise<DockerContainer[]> {
+  const sources = [...new Set(containers.flatMap(({ mounts }) => mounts.flatMap(({ source }) => source ?? [])))];
+  const output = await docker.run("xargs -0 -r realpath -mz --", [], { input: sources.join("\0") });
+  const paths = output.split("\0");
+  const resolved = new Map<string | undefined, string | undefined>(sources.map((source, i) => [source, paths[i]]));
+  const complete = (mount: DockerMount): DockerMount => {
+    const realSource = resolved.get(mount.source);
+    return realSource === mount.source ? mount : { ...mount, realSource };
+  };
+  return containers.map((container) => ({ ...container, mounts: container.mounts.map(complete) }));
 }
 
 /** Docker mounts a volume with a device only while a container runs, so its own directory would be empty afterwards. */

@@ -80,7 +80,7 @@ it("finds the other containers that can write to the data", () => {
     containerOf("monitor", { mounts: [mountOf("/", "/host")] }),
     containerOf("stopped", { mounts: [mountOf("/srv/db", "/x")], isRunning: false }),
   ];
-  const writers = listWriters(others, [{ name: "db", ofDocker: "/srv/db", ofKeelson: "/k" }]);
+  const writers = listWriters(others, ["/srv/db"]);
   expect(writers.map(({ service }) => service)).toEqual(["above", "inside"]);
 });
 

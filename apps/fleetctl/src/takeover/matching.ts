@@ -12,6 +12,8 @@ export interface Pair {
   /** What the user calls it. */
   readonly name: string;
   readonly ofDocker: string;
+  /** See `DockerMount.realSource`. */
+  readonly realSource?: string | undefined;
   readonly ofKeelson: string;
 }
 
@@ -83,8 +85,9 @@ export function matchData(
     const { container, replica, isSurplus } = succession;
     for (const mount of container.mounts) {
       const counterpart = replica.mounts.find(({ target }) => target === mount.target);
-      if (mount.source !== undefined && counterpart?.kind === "data" && !isSurplus)
-        found.push({ name: nameMount(container, mount), ofDocker: mount.source, ofKeelson: counterpart.path });
+      const { source, realSource } = mount;
+      if (source !== undefined && counterpart?.kind === "data" && !isSurplus)
+        found.push({ name: nameMount(container, mount), ofDocker: source, realSource, ofKeelson: counterpart.path });
       else others.push({ ...succession, mount, counterpart });
     }
   }
@@ -135,14 +138,17 @@ export const isOnlyRead = ({ ofDocker, ofKeelson }: Pair, containers: readonly D
   !isOfCluster(ofKeelson) && !isWritten(ofDocker, containers);
 
 /** Reports whether a mount has files in common with some paths. A monitoring program's mount of `/` is ignored. */
-function touches({ source }: DockerMount, paths: readonly string[]): boolean {
+function touches({ source, realSource }: DockerMount, paths: readonly string[]): boolean {
   if (source === undefined || source === "/") return false;
-  return paths.some((path) => isWithin(source, path) || isWithin(path, source));
+  return paths.some((path) => overlap(source, path) || overlap(realSource ?? source, path));
 }
 
-/** Returns the running containers that can write to Docker's side of some pairs. */
-export function listWriters(containers: readonly DockerContainer[], pairs: readonly Pair[]): DockerContainer[] {
-  const sources = pairs.map(({ ofDocker }) => ofDocker);
+/** Returns Docker's side of some pairs, both as Docker writes it and without links. */
+export const listSources = (pairs: readonly Pair[]): string[] =>
+  pairs.flatMap(({ ofDocker, realSource }) => [ofDocker, realSource ?? ofDocker]);
+
+/** Returns the running containers that can write to a part of some paths. */
+export function listWriters(containers: readonly DockerContainer[], sources: readonly string[]): DockerContainer[] {
   const canWrite = (mount: DockerMount) => mount.isWritable && touches(mount, sources);
   return containers.filter(({ isRunning, mounts }) => isRunning && mounts.some(canWrite));
 }

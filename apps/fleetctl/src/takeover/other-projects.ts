@@ -1,11 +1,13 @@
 // Projects move to another server one by one. A directory that they share must stay one directory.
+import { posix } from "node:path";
 import { overlap } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import { isWithin, PROJECT_DIRECTORY } from "@keelson/volumes/copy";
 import type { Findings } from "./findings.ts";
-import { listUsers, type Pair } from "./matching.ts";
+import { isOfCluster, listSources, listUsers, type Pair } from "./matching.ts";
 import type { TakeoverRecord } from "./record.ts";
 import type { Comparison } from "./situation.ts";
+import type { Copy } from "./transfer.ts";
 
 /** @param records of the takeovers on this machine */
 export function checkOtherProjects(
@@ -20,16 +22,17 @@ export function checkOtherProjects(
     ({ address, containers }) => address === site.address || containers.some(({ id }) => ids.has(id)),
   );
   const own = `${PROJECT_DIRECTORY}/${site.project}`;
-  const moved = ofSameServer.flatMap(({ copies }) => copies).filter(({ to }) => isPrivate(to) && !isWithin(to, own));
-  for (const { name, ofDocker, ofKeelson } of pairs) {
+  const moved = ofSameServer.flatMap(({ copies }) => copies).filter(({ to }) => !isWithin(to, own));
+  for (const pair of pairs) {
+    const { name, ofKeelson } = pair;
     const consent = `${name}:shared`;
     if (forgetData.includes(consent)) continue;
     const otherwise = `If they may have a copy each, add --forget-data ${quoteShellWord(consent)}`;
-    const copy = moved.find(({ from }) => overlap(from, ofDocker));
-    const [user] = isPrivate(ofKeelson) ? listUsers(docker.others, [ofDocker]) : [];
+    const copy = moved.find((one) => isSeparated(one, pair));
+    const [user] = isPrivate(ofKeelson) ? listUsers(docker.others, listSources([pair])) : [];
     if (copy !== undefined)
       findings.refuse(
-        `${name} shares its files with another project, whose takeover has moved ${copy.from} to ${copy.to}. Take that project back to Docker, write the absolute path in both files, and move both. ${otherwise}`,
+        `${name} shares its files with another project, whose takeover has moved ${copy.from} to ${copy.to}. Take that project back to Docker, write the same absolute path in both files, and move both. ${otherwise}`,
       );
     else if (user !== undefined)
       findings.refuse(
@@ -39,3 +42,10 @@ export function checkOtherProjects(
 }
 
 const isPrivate = (path: string): boolean => isWithin(path, PROJECT_DIRECTORY);
+
+/** Reports whether an earlier copy has files of a pair, but at another place than the pair's. Volumes keep their names. */
+function isSeparated({ from, to, link = to }: Copy, { ofDocker, realSource = ofDocker, ofKeelson }: Pair): boolean {
+  const isVolume = isOfCluster(link) && !isPrivate(link);
+  if (isVolume || !overlap(from, realSource)) return false;
+  return isPrivate(link) || posix.resolve(link, posix.relative(from, realSource)) !== ofKeelson;
+}

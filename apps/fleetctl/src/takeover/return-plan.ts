@@ -16,7 +16,16 @@ import { checkDeployed, checkProjectFiles } from "./deployed-settings.ts";
 import { Findings } from "./findings.ts";
 import { checkOwnHostNames } from "./identity.ts";
 import { checkLinkedTargets } from "./linked-targets.ts";
-import { isOfCluster, isOnlyRead, listReaders, listUsers, listWriters, matchData, type Pair } from "./matching.ts";
+import {
+  isOfCluster,
+  isOnlyRead,
+  listReaders,
+  listSources,
+  listUsers,
+  listWriters,
+  matchData,
+  type Pair,
+} from "./matching.ts";
 import { checkOwnAddresses } from "./named-addresses.ts";
 import { checkSharedNetworks, checkSharedPaths } from "./neighbours.ts";
 import { hasFiles, hasSameFiles, isSharedWith, probe, probeVolume } from "./paths.ts";
@@ -58,7 +67,7 @@ export async function planReturn(situation: Return): Promise<Copy[]> {
   const running = docker.containers.find(({ isRunning }) => isRunning);
   if (running !== undefined)
     findings.refuse(`Docker is running ${running.name}, whose data would be replaced. Stop the project there first`);
-  for (const { name } of listWriters(docker.others, pairs))
+  for (const { name } of listWriters(docker.others, listSources(pairs)))
     findings.refuse(`${name} can write to the same data. Stop that container first`);
   checkVolumes(situation, stored, pairs, findings);
   await checkLayers(situation, findings);
@@ -125,8 +134,9 @@ function staysApart({ site, docker, forgetData }: Return, pair: Pair): boolean {
 }
 
 /** Reports whether a pair is a volume of Docker that only this project has used. */
-function isOwnVolume({ project, docker }: Pick<Return, "project" | "docker">, { name, ofDocker }: Pair): boolean {
-  if (name.startsWith("/") || listUsers(docker.others, [ofDocker]).length > 0) return false;
+function isOwnVolume({ project, docker }: Pick<Return, "project" | "docker">, pair: Pair): boolean {
+  const { name } = pair;
+  if (name.startsWith("/") || listUsers(docker.others, listSources([pair])).length > 0) return false;
   const definitions = [...(project.root.peek("volumes")?.fields ?? [])];
   const definition = definitions.find(([key, node]) => nameVolume(project.name, key, node) === name)?.[1];
   const external = definition?.peek("external");

@@ -2,8 +2,19 @@ import { mkdtempDisposable, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
 import { listOriginPaths } from "../../src/takeover/origin.ts";
+import { planTakeover } from "../../src/takeover/plan.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
-import { createProject, dataAt, isLinux, openProject, plan, root, server, write } from "./fixture.ts";
+import {
+  createProject,
+  dataAt,
+  describeSituation,
+  isLinux,
+  openProject,
+  plan,
+  root,
+  server,
+  write,
+} from "./fixture.ts";
 
 describe.skipIf(!isLinux)("the plan for data that is copied or used in place", () => {
   beforeEach(createProject);
@@ -159,5 +170,16 @@ describe.skipIf(!isLinux)("the plan for data that is copied or used in place", (
     await plan({ mounts }, [first, dataAt("/lent", "keelson/db")]);
     await expect(plan({ mounts }, [first])).rejects.toThrow("would no longer share it");
     await expect(plan({ mounts }, [first, dataAt("/lent", "keelson/other")])).rejects.toThrow("would be separate");
+  });
+
+  it("finds the containers that reach a copied volume through a link", async () => {
+    const source = `${root}/docker/db`;
+    const linked = mountOf(`${root}/link`, "/link", { realSource: source });
+    const situation = describeSituation({ mounts: [mountOf("shop_db", "/db", { source })] }, [
+      dataAt("/db", "keelson/db"),
+    ]);
+    const others = [containerOf("uploader", { project: "other", mounts: [linked] })];
+    const shared = planTakeover({ ...situation, docker: { ...situation.docker, others } });
+    await expect(shared).rejects.toThrow(/can write to the same data.*would keep seeing Docker's old copy/s);
   });
 });
