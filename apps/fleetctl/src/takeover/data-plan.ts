@@ -25,7 +25,14 @@ import { checkOtherProjects } from "./other-projects.ts";
 import { hasFiles, type Probe, probe, probeVolume } from "./paths.ts";
 import { checkPrivateParents } from "./private-parents.ts";
 import { locateBackups, readRecords } from "./record.ts";
-import { checkCopiedInputs, checkLinks, checkReadFiles, checkServerDirectories, checkShared } from "./same-files.ts";
+import {
+  checkCopiedInputs,
+  checkLinks,
+  checkReadFiles,
+  checkServerDirectories,
+  checkShared,
+  isOfSystem,
+} from "./same-files.ts";
 import { checkWrittenSecrets } from "./sent-files.ts";
 import type { Situation } from "./situation.ts";
 import type { Copy } from "./transfer.ts";
@@ -57,7 +64,8 @@ export async function planData(situation: Situation, findings: Findings): Promis
     findings.refuse(
       `${rivals.map(({ name }) => name).join(" and ")} would both become ${rivals[0]?.ofKeelson}. ${UPDATE}`,
     );
-  for (const { name } of listWriters(docker.others, listSources(pairs)))
+  const used = [...listSources(pairs), ...listReadElsewhere(situation, others)];
+  for (const { name } of listWriters(docker.others, used))
     findings.refuse(`${name} belongs to another project, but can write to the same data. Stop that container first`);
   const copied = pairs.filter((pair) => !inPlace.includes(pair));
   checkReaders(situation, copied, others, findings);
@@ -65,6 +73,18 @@ export async function planData(situation: Situation, findings: Findings): Promis
   checkWrittenSecrets(situation, findings);
   checkCopiedInputs(situation, copied, findings);
   return { copies, backups, paths: pairs.map(({ ofKeelson }) => ofKeelson) };
+}
+
+/** Returns the paths of another server that the services will read here. Later changes there would not reach them. */
+function listReadElsewhere({ site, forgetData }: Situation, others: readonly OtherMount[]): string[] {
+  if (site.address === undefined) return [];
+  const paths: string[] = [];
+  for (const { mount, counterpart } of others) {
+    const { source, realSource } = mount;
+    if (source === undefined || counterpart?.kind !== "machine") continue;
+    if (!isOfSystem(source) && !forgetData.includes(source)) paths.push(source, realSource ?? source);
+  }
+  return paths;
 }
 
 /** Reports whether both sides of a pair are paths that the user has chosen, rather than volumes. */

@@ -7,6 +7,7 @@ import { Findings } from "../../src/takeover/findings.ts";
 import { checkHostPaths } from "../../src/takeover/host-paths.ts";
 import { listOriginPaths } from "../../src/takeover/origin.ts";
 import { checkOtherProjects } from "../../src/takeover/other-projects.ts";
+import { planTakeover } from "../../src/takeover/plan.ts";
 import { checkPrivateParents } from "../../src/takeover/private-parents.ts";
 import { checkCopiedInputs } from "../../src/takeover/same-files.ts";
 import { containerOf, mountOf } from "../../src/takeover/testing.ts";
@@ -178,5 +179,18 @@ describe.skipIf(!isLinux)("the plan between two servers", () => {
     expect(await check()).toEqual([expect.stringContaining(`${root}/docker keeps the accounts`)]);
     await chmod(open.path, 0o750);
     expect(await check()).toEqual([]);
+  });
+
+  it("refuses to leave the writer of a directory that the project reads on the old server", async () => {
+    const path = `${root}/uploads`;
+    const mounts = [mountOf(path, "/media", { isWritable: false })];
+    const others = [containerOf("downloader", { project: "other", mounts: [mountOf(path, "/out")] })];
+    const planWithWriter = () => {
+      const situation = describeSituation({ mounts }, [{ target: "/media", kind: "machine", path }]);
+      return planTakeover({ ...situation, docker: { ...situation.docker, others } });
+    };
+    await planWithWriter();
+    server.address = "root@old.example";
+    await expect(planWithWriter()).rejects.toThrow("can write to the same data");
   });
 });
