@@ -124,16 +124,18 @@ export async function readInventory(docker: Computer, program = DOCKER): Promise
   const networks = (await inspect<InspectedNetwork>("network", "network ls")).map(describeNetwork);
   const paths = new Map(volumes.map((volume) => [volume.Name, locateVolume(volume)]));
   const dataRoot = (await docker.run(`${program} info --format '{{.DockerRootDir}}'`)).trim();
-  const described = containers.map((container) => describeContainer(container, volumes, networks));
   return {
-    containers: await addRealSources(docker, described),
+    containers: containers.map((container) => describeContainer(container, volumes, networks)),
     volumes: paths,
     dataRoot: dataRoot.startsWith("/") ? dataRoot : undefined,
   };
 }
 
 /** Two mounts can share their files through a link, as when /var/lib/docker leads to a larger disk. */
-async function addRealSources(docker: Computer, containers: readonly DockerContainer[]): Promise<DockerContainer[]> {
+export async function addRealSources(
+  docker: Computer,
+  containers: readonly DockerContainer[],
+): Promise<DockerContainer[]> {
   const sources = [...new Set(containers.flatMap(({ mounts }) => mounts.flatMap(({ source }) => source ?? [])))];
   const output = await docker.run("xargs -0 -r realpath -mz --", [], { input: sources.join("\0") });
   const paths = output.split("\0");

@@ -5,7 +5,7 @@ import { CommandError, type Context } from "../io.ts";
 import { type Computer, connect, THIS_MACHINE } from "./computer.ts";
 import { checkDaemon } from "./daemons.ts";
 import { Guard } from "./guard.ts";
-import { type DockerContainer, type Inventory, readInventory } from "./inventory.ts";
+import { addRealSources, type DockerContainer, type Inventory, readInventory } from "./inventory.ts";
 
 export interface Site {
   readonly project: string;
@@ -57,7 +57,8 @@ export async function openSite(
 
 /** @throws CommandError */
 export async function readDockerProject({ docker, project }: Site): Promise<DockerProject> {
-  const { containers: all, volumes, dataRoot } = await readInventory(docker);
+  const { containers, volumes, dataRoot } = await readInventory(docker);
+  const all = await addRealSources(docker, containers);
   const isOwn = (one: DockerContainer) => one.project !== undefined && shortenName(one.project) === project;
   return { containers: all.filter(isOwn), others: all.filter((one) => !isOwn(one)), volumes, dataRoot };
 }
