@@ -55,7 +55,9 @@ describe.skipIf(!isLinux)("the plan between two servers", () => {
   });
 
   it.for([
-    ["/var/lib/rkt/projects/shop/_parent/media", "/srv/media", "would become a private copy"],
+    ["/var/lib/rkt/projects/shop/_parent/media", "/var/lib/rkt/volumes/tv_media", "would become a private copy"],
+    ["/var/lib/rkt/projects/shop/_parent/media", "/srv/media", "whose takeover has moved /srv/media"],
+    ["/srv/media", "/mnt/linked-media", "whose takeover has moved /srv/media"],
     ["/srv/media", "/var/lib/rkt/projects/tv/_parent/media", "whose takeover has moved /srv/media"],
     ["/srv/media", "/srv/media", /^$/],
   ] as const)("checks that %s and another project's %s stay one directory", ([ofKeelson, to, problem]) => {
