@@ -12,6 +12,15 @@ export interface DeviceRequest {
   readonly isOptional: boolean;
 }
 
+/** The devices that every container has. They also work as volumes, as when /dev/null hides a file. */
+export const STANDARD_DEVICES: readonly string[] = [
+  "/dev/null",
+  "/dev/zero",
+  "/dev/full",
+  "/dev/random",
+  "/dev/urandom",
+];
+
 /** Directories of devices with the class that systemd allows for them. Source: systemd.resource-control(5), "DeviceAllow". */
 const CLASSES: ReadonlyMap<string, string> = new Map([
   ["/dev/bus/usb", "char-usb_device"],
@@ -62,7 +71,7 @@ export function deviceSettings(devices: readonly Pick<DeviceRequest, "source" | 
   return devices.map(({ source, access }) => ["DeviceAllow", `${CLASSES.get(source) ?? source} ${access}`]);
 }
 
-/** Returns the mounts of an app's devices. All other mounts are `nodev`. */
+/** Returns the mounts of an app's devices. Other mounts are `nodev`, apart from the standard devices. */
 export function deviceMounts(devices: readonly Pick<DeviceRequest, "source" | "target">[] = []): OciMount[] {
   return devices.map(({ source, target }) => ({
     destination: target,

@@ -2,6 +2,7 @@ import type { AppPlan } from "./app-plan.ts";
 import { APPARMOR_ANNOTATION, DEFAULT_PROFILE } from "./apparmor.ts";
 import type { ContainerPlan, Namespaces } from "./container.ts";
 import { containerConfig } from "./container-config.ts";
+import { STANDARD_DEVICES } from "./devices.ts";
 import type { OciConfig, OciMount } from "./oci-config.ts";
 import type { PodPlan, VolumePlan } from "./plan.ts";
 import { timezoneOf } from "./timezone.ts";
@@ -85,7 +86,8 @@ function volumeMounts(plan: PodPlan, app: AppPlan, podDirectory: string): OciMou
     const isLocked = isReadOnly && volume?.kind === "host" && volume.isLockable === true && !hasMountsBelow(app, path);
     const tree = isLocked ? ["rro"] : [];
     const propagation = (volume?.kind === "host" ? volume.propagation : undefined) ?? "rprivate";
-    const options = [bind, propagation, isReadOnly ? "ro" : "rw", ...tree, "nodev", ...idmap];
+    const devices = STANDARD_DEVICES.includes(source) ? [] : ["nodev"];
+    const options = [bind, propagation, isReadOnly ? "ro" : "rw", ...tree, ...devices, ...idmap];
     return { destination: path, type: "bind", source, options };
   });
 }

@@ -51,6 +51,16 @@ describe("a tmpfs volume", () => {
   });
 });
 
+it.for([
+  ["/dev/null", false],
+  ["/dev/sda", true],
+  ["/srv/data", true],
+] as const)("mounts %s with nodev: %s", ([source, isClosed]) => {
+  const plan = planOf([`--volume=v,kind=host,source=${source}`, "one", "--mount=volume=v,target=/v"]);
+  const mounts = plan.apps.flatMap((app) => ociConfig(plan, app, "/pod").mounts);
+  expect(mounts.find(({ destination }) => destination === "/v")?.options?.includes("nodev")).toBe(isClosed);
+});
+
 describe("a volume on /etc", () => {
   const FILES = ["/etc/resolv.conf", "/etc/hosts", "/etc/hostname"];
   const mountsOf = (...targets: string[]) => {
