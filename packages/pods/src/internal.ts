@@ -3,7 +3,7 @@ export { APPARMOR_ANNOTATION, DEFAULT_PROFILE, hasRestrictedGrant } from "./core
 export { AUTO_UPDATE_LABEL, parsePolicy } from "./core/auto-update.ts";
 export { NAMES_PLUGIN } from "./core/cni.ts";
 export { DEVICES, limitSettings, SHARING_MOUNTS } from "./core/container-settings.ts";
-export { deviceSettings, parseDevice, parseDeviceRule } from "./core/devices.ts";
+export { deviceSettings, parseDevice, parseDeviceRule, STANDARD_DEVICES } from "./core/devices.ts";
 export { NAME_ANNOTATION } from "./core/names.ts";
 export { NETWORK_NAME, type NetworkConfig, parseNetworkConfig } from "./core/network-config.ts";
 export { parseRunArguments } from "./core/run-arguments.ts";

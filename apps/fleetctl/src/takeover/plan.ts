@@ -5,6 +5,7 @@ import { checkAccess } from "./access.ts";
 import { type Awaited, planBootOrder } from "./boot-order.ts";
 import { checkDaemonSettings } from "./daemon-settings.ts";
 import { type DataPlan, planData } from "./data-plan.ts";
+import { checkDevices } from "./devices.ts";
 import { Findings } from "./findings.ts";
 import { checkHostPaths } from "./host-paths.ts";
 import { checkDockerHostNames, checkGateways } from "./identity.ts";
@@ -40,6 +41,7 @@ export async function planTakeover(situation: Situation): Promise<Plan> {
   const data = await planData(situation, findings);
   checkNewImages(situation, situation.onNewImages ?? [], findings);
   await checkHostPaths(situation, findings);
+  await checkDevices(situation, findings);
   await checkDockerMounts(situation, findings);
   await checkLinkedTargets(situation, findings);
   await checkLooseFiles(situation, findings);

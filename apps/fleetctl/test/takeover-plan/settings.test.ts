@@ -149,4 +149,14 @@ describe.skipIf(!isLinux)("the plan for containers that differ from the files", 
     expect(() => requireSameProject(openProject({}), record, [])).toThrow("--forget-data shop:settings");
     requireSameProject(openProject({}), record, ["shop:settings"]);
   });
+
+  it("refuses the devices that a container could no longer open", async () => {
+    const planWith = (path: string, more = {}) =>
+      plan({ mounts: [mountOf(path, "/device")] }, [{ target: "/device", kind: "machine", path }], more);
+    await planWith("/dev/null");
+    await expect(planWith("/dev/tty")).rejects.toThrow("could no longer open a device");
+    await planWith("/dev/tty", { forgetData: ["web:devices"] });
+    await write("compose.yaml", "name: shop\nservices:\n  web: {image: web, privileged: true}\n");
+    await expect(plan({}, [])).rejects.toThrow("would no longer get all devices");
+  });
 });
