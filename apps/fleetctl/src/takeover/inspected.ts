@@ -44,6 +44,8 @@ export interface InspectedContainer {
     readonly NetworkMode?: string;
     readonly PidMode?: string;
     readonly IpcMode?: string;
+    /** By their mount points. */
+    readonly Tmpfs?: Texts;
     readonly Mounts?: readonly { Target: string; VolumeOptions?: { Subpath?: string } }[] | null;
   };
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, unknown>> | null; readonly Ports?: Bindings };

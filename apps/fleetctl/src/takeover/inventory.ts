@@ -75,6 +75,8 @@ export interface DockerContainer {
   /** Changes with each start. */
   readonly startedAt: string;
   readonly mounts: readonly DockerMount[];
+  /** The mount points of its tmpfs mounts, which `mounts` leaves out. */
+  readonly inMemory?: readonly string[];
   /** The ports that it has, or that it gets when it starts. */
   readonly ports: readonly DockerPort[];
   readonly usesHostNetwork: boolean;
@@ -199,6 +201,7 @@ function describeContainer(
   const label = (name: string) => found.Config.Labels?.[`com.docker.compose.${name}`];
   const { Name: policy, MaximumRetryCount: retries } = found.HostConfig.RestartPolicy;
   const mounts = (found.Mounts ?? []).filter(({ Type }) => Type !== "tmpfs");
+  const temporary = (found.Mounts ?? []).filter(({ Type }) => Type === "tmpfs").map(({ Destination }) => Destination);
   const joined = Object.keys(found.NetworkSettings.Networks ?? {}).filter((name) => name !== "host" && name !== "none");
   const attachments = networks.filter(({ name }) => joined.includes(name));
   // Docker publishes no port of a container that has only internal networks, whatever it has asked for.
@@ -231,6 +234,7 @@ function describeContainer(
     networks: joined.filter((name) => name !== "bridge"),
     peers: listPeers(found),
     attachments,
+    inMemory: [...temporary, ...Object.keys(found.HostConfig.Tmpfs ?? {})].map((path) => posix.resolve("/", path)),
     mounts: mounts.map(({ Type, Name, Source, Destination, RW }) => {
       const volume = volumes.find((one) => one.Name === Name);
       const asked = found.HostConfig.Mounts?.find(({ Target }) => posix.resolve("/", Target) === Destination);

@@ -28,6 +28,7 @@ describe.skipIf(!isLinux).for([7, undefined])("a container whose process is %s",
     [["/app/data", "/app/relative"], 1],
     [["/app/data/inner", "/persistent"], 1],
     [["/app", "/persistent"], 1],
+    [["/app/data/inner", "tmpfs:/persistent"], 1],
     [["/app", "/persistent/inner"], 0],
     [["/app", "/app/data"], 0],
     [["/other", "/persistent"], 0],
@@ -36,10 +37,11 @@ describe.skipIf(!isLinux).for([7, undefined])("a container whose process is %s",
     await mkdir(root.join("app/data"), { recursive: true });
     await symlink("/app/data", root.join("persistent"));
     await symlink("../app/./data", root.join("app/relative"));
-    const mounts = targets.map((target, i) => mountOf(`volume${i}`, target));
+    const mounts = targets.filter((target) => target.startsWith("/")).map((target, i) => mountOf(`volume${i}`, target));
+    const inMemory = targets.flatMap((target) => /^tmpfs:(.*)/.exec(target)?.[1] ?? []);
     const comparison = {
       site: { docker: computerWith(root.path) },
-      docker: { containers: [containerOf("web", { mounts, pid })] },
+      docker: { containers: [containerOf("web", { mounts, inMemory, pid })] },
       replicas: [{ service: "web", index: 1, mounts: [] }],
       forgetData: [],
     };

@@ -4,12 +4,14 @@ import { quoteShellWord } from "@keelson/types";
 import { isWithin } from "@keelson/volumes/copy";
 import { type Computer, DOCKER } from "./computer.ts";
 import type { Findings } from "./findings.ts";
-import type { DockerContainer } from "./inventory.ts";
+import type { DockerContainer, DockerMount } from "./inventory.ts";
 import { listSuccessions } from "./matching.ts";
 import type { Comparison } from "./situation.ts";
 
 /** Returns where a link leads, or undefined for any other path. */
 type ReadLink = (path: string) => Promise<string | undefined>;
+
+type Mount = Pick<DockerMount, "source" | "target">;
 
 const LINKS_MAX = 40;
 
@@ -48,7 +50,7 @@ const countParts = (path: string): number => path.split("/").length;
 const comesFirst = (first: string, second: string): boolean => countParts(first) < countParts(second) && first < second;
 
 /** Returns the pairs of mount targets of which either may hide the other. */
-async function listRivals({ mounts }: DockerContainer, readLink: ReadLink): Promise<string[][]> {
+async function listRivals(mounts: readonly Mount[], readLink: ReadLink): Promise<string[][]> {
   const resolved = await Array.fromAsync(mounts, async (mount) => ({
     ...mount,
     point: await resolvePath(mount.target, readLink),
@@ -66,8 +68,10 @@ async function listRivals({ mounts }: DockerContainer, readLink: ReadLink): Prom
 export async function checkLinkedTargets({ site, docker, replicas, forgetData }: Comparison, findings: Findings) {
   for (const { container } of listSuccessions(replicas, docker.containers)) {
     const consent = `${container.service}:mounts`;
-    if (container.mounts.length < 2 || forgetData.includes(consent)) continue;
-    for (const targets of await listRivals(container, await openLinks(site.docker, container)))
+    const temporary = (container.inMemory ?? []).map((target) => ({ source: "tmpfs", target }));
+    const mounts = [...container.mounts, ...temporary];
+    if (container.mounts.length === 0 || mounts.length < 2 || forgetData.includes(consent)) continue;
+    for (const targets of await listRivals(mounts, await openLinks(site.docker, container)))
       findings.refuse(
         `a link makes the mounts at ${targets.join(" and ")} of ${container.name} meet, and the wrong one might hide the other. Save the files there. Then write the paths without links, or mount your volume at the path that the image declares, and apply that change first. If they hold no data, add --forget-data ${quoteShellWord(consent)}`,
       );
