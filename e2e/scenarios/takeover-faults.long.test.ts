@@ -307,9 +307,13 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scale
     const inNotes = (script: string) => servers.on("m1", `cd notes\n${script}`);
     await inNotes(`cd /etc/systemd/system
       printf '[Unit]\\nBefore=docker.service\\n[Service]\\nExecStart=true\\n[Install]\\nWantedBy=multi-user.target\\n' >pool.service
+      printf '[Service]\\nType=oneshot\\nRemainAfterExit=yes\\nExecStart=true\\n' >vault.service
+      mkdir -p docker.service.d; printf '[Unit]\\nRequires=vault.service\\nAfter=vault.service\\n' >docker.service.d/vault.conf
       systemctl enable pool`);
     expect(await inNotes(TAKE_OVER)).toContain("make fleetd wait for pool.service at boot");
     expect(await inNotes("systemctl show --property=After fleetd")).toContain("pool.service");
+    expect(await inNotes("systemctl show --property=Requires 'notes-*@1.service'")).toContain("vault.service");
+    expect(await inNotes("systemctl show --property=Requires fleetd")).not.toContain("vault.service");
   });
 
   it("leaves no file behind that a container writes to an empty volume when it stops", async () => {

@@ -203,11 +203,12 @@ export class Takeover {
     const { io } = context;
     const { guard } = site;
     const used = services.flatMap(({ adopted = [] }) => adopted.flatMap(({ paths }) => paths));
+    const names = services.map(({ name }) => name);
     try {
       const replicas = services.flatMap((definition) => listReplicas(project, definition));
       const origin = await storeOrigin(project, this.origin, replicas, docker.containers);
       await makeDirectories(posix.dirname(locateBackups(site.project)), 0o700);
-      await keepBootOrder(plan.awaited);
+      await keepBootOrder(plan.awaited, names);
       await copyWhileInUse(context, transfer, backup);
       const { containers } = await readDockerProject(site);
       if (listIds(containers) !== listIds(docker.containers))
@@ -240,7 +241,7 @@ export class Takeover {
         })),
         copies: transfer.copies,
         paths: [...new Set([...plan.paths, ...used])],
-        services: services.map(({ name }) => name),
+        services: names,
         fingerprints: await readFingerprints(site.docker, sources),
         projectDigest: digestProject(project),
         origin,

@@ -7,6 +7,7 @@ import { isWithin } from "@keelson/volumes/copy";
 import { isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
+import { forgetRequirements } from "./boot-order.ts";
 import { THIS_MACHINE } from "./computer.ts";
 import { formatRestore } from "./container-scripts.ts";
 import type { DockerContainer } from "./inventory.ts";
@@ -113,6 +114,7 @@ export async function finishReturn(
   await services.call("setOrigin", {}, site.project).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error;
   });
+  await forgetRequirements(record.services);
   await removeRecord(site.project);
 }
 
