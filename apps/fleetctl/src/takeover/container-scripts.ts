@@ -6,7 +6,10 @@ import type { DockerContainer } from "./inventory.ts";
 export type Remembered = Pick<
   DockerContainer,
   "id" | "service" | "dependsOn" | "needsHealthy" | "restart" | "isRunning" | "isOneOff" | "startedAt"
->;
+> & {
+  /** The TCP ports that it had opened. Missing in release 0.6.0. */
+  readonly listensOn?: readonly number[];
+};
 
 /** Returns the containers in groups that can start together, with dependencies first. */
 function groupByDependencies(containers: readonly Remembered[]): Remembered[][] {

@@ -9,6 +9,7 @@ import type { Definition } from "@keelson/services/definition";
 import { requireRoom } from "@keelson/volumes/copy";
 import { describeCopies } from "../deploy/origin.ts";
 import { CommandError, type Context } from "../io.ts";
+import { awaitSameActivity, readListening } from "./activity.ts";
 import { adoptData } from "./adoption.ts";
 import { keepBootOrder } from "./boot-order.ts";
 import { THIS_MACHINE } from "./computer.ts";
@@ -217,7 +218,10 @@ export class Takeover {
       const findings = new Findings();
       const judged = await checkLooseFiles({ ...situation, docker: { ...docker, containers } }, findings);
       findings.check();
-      const remembered = containers.map((container) => remember(container, earlier));
+      const remembered = await Array.fromAsync(containers, async (container) => ({
+        ...remember(container, earlier),
+        listensOn: await readListening(site.docker, container),
+      }));
       await guard.setUndo(formatRestore(remembered));
       io.out("Stopping Docker's containers\n");
       await guard.run(formatStop(remembered));
@@ -279,6 +283,8 @@ export class Takeover {
       if (!mayHaveRun) await THIS_MACHINE.run('for path; do [ -e "$path" ] || mkdir -p "$path"; done', record.paths);
       await context.services.call("setOrigin", { origin: readStoredOrigin(site, record) }, site.project);
       exitCode = await steps.start(services, () => (mayHaveRun = true));
+      const parties = { site, forgetData: flags.forgetData ?? [] };
+      if (exitCode === 0 && !(await awaitSameActivity(context, parties, record.containers))) exitCode = 1;
     } catch (error) {
       // Without an answer, the cluster may still start the services.
       const isRefused = error instanceof ApiError && error.status < 500;

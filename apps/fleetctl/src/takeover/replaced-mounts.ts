@@ -25,6 +25,12 @@ for pid in $(find "/sys/fs/cgroup$group" -name cgroup.procs -exec cat {} + 2>/de
   if [ -e "/proc/$pid/root/" ] && [ ! "/proc/$pid/root" -ef / ]; then echo "$pid"; break; fi
 done`;
 
+/** Returns a process in the container of a unit on this machine. */
+export async function findProcess(unit: string): Promise<number | undefined> {
+  const output = (await THIS_MACHINE.run(FIND_PROCESS, [unit])).trim();
+  return output === "" ? undefined : Number(output);
+}
+
 /** A running container of either side. */
 interface Running {
   readonly name: string;
@@ -105,7 +111,7 @@ export async function checkOwnMounts(
   for (const { name, options } of units) {
     const all = containerMounts(options, parseUnitName(name));
     const mounts = all.filter(({ source, isReadOnly }) => source.startsWith("/") && !isReadOnly && !isOfSystem(source));
-    const pid = mounts.length === 0 ? "" : (await THIS_MACHINE.run(FIND_PROCESS, [name])).trim();
-    if (pid !== "") await check(THIS_MACHINE, { name, pid: Number(pid), mounts }, forgetData, findings);
+    const pid = mounts.length === 0 ? undefined : await findProcess(name);
+    if (pid !== undefined) await check(THIS_MACHINE, { name, pid, mounts }, forgetData, findings);
   }
 }
