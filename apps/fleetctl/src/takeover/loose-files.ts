@@ -11,18 +11,19 @@ const DISPOSABLE =
   /\/docker-init$|\.pid$|\/(?:__pycache__|\.cache)(?:\/|$)|^\/(?:\.dockerenv|etc\/(?:hosts|hostname|resolv\.conf|localtime|mtab))$/;
 
 /**
- * Prints the mode in hexadecimal, the time of the last write, and the name of each file that it reads from its input.
+ * Prints the mode in hexadecimal, the time of the last write, the size, the owner and the name of each file that it
+ * reads from its input.
  */
-const DESCRIBE = `cd "$1" 2>/dev/null && xargs -0 -r stat --printf '%f %Y %n\\0' -- 2>/dev/null || :`;
+const DESCRIBE = `cd "$1" 2>/dev/null && xargs -0 -r stat --printf '%f %Y %s %u %n\\0' -- 2>/dev/null || :`;
 
 /**
- * Prints the type, the mode, the time of the last write, and the name of each change in the writable layers of a
+ * Prints the type, mode, time of the last write, size, owner and name of each change in the writable layers of a
  * service, which outlast its replicas. A character device marks a deletion. Only private directories are listed.
  */
 const LIST_LAYERS = `for layer in "$1"@*/*/; do
   [ -d "$layer/upper" ] || continue
   printf 'layer\\0'
-  find "$layer/upper" -ignore_readdir_race -mindepth 1 '(' -type c,f,l -o -type d ! -perm -o=rx ')' -printf '%y %m %Ts /%P\\0'
+  find "$layer/upper" -ignore_readdir_race -mindepth 1 '(' -type c,f,l -o -type d ! -perm -o=rx ')' -printf '%y %m %Ts %s %U /%P\\0'
 done`;
 
 /** Lists the directories in those layers with the attribute that marks one which hides the image's. */
@@ -37,28 +38,39 @@ done`;
 export interface Stamp {
   readonly seconds: number;
   readonly mode: number;
+  /** An archive does not have the size of a link. */
+  readonly size?: number | undefined;
+  readonly owner?: number;
 }
 
 /** By path. */
 type Stamps = ReadonlyMap<string, Stamp>;
 
 /** Reports whether somebody has taken away a permission to read or to enter, for example to close an installer. */
-const isClosed = (original: Stamp | undefined, { mode }: Stamp): boolean =>
-  ((original?.mode ?? 0) & ~mode & 0o555) !== 0;
+function isClosed(original: Stamp | undefined, { mode, owner }: Stamp): boolean {
+  if (original === undefined) return false;
+  const hasLostBits = (original.mode & ~mode & 0o555) !== 0;
+  const isPrivate = (mode & 0o004) === 0;
+  const hasGoneToRoot = owner === 0 && (original.owner ?? 0) !== 0;
+  return hasLostBits || (isPrivate && hasGoneToRoot);
+}
 
 /**
  * Many entrypoints run chown or chmod, which makes a file of the image a change. Such a file is harmless if it still has
- * exactly the time that it has in the image.
+ * exactly the time and the size that it has in the image.
  */
 function isHarmless(original: Stamp | undefined, present: Stamp, isFileOrLink: boolean): boolean {
   if (isClosed(original, present)) return false;
-  return !isFileOrLink || original?.seconds === present.seconds;
+  if (!isFileOrLink) return true;
+  return original?.seconds === present.seconds && (original.size === undefined || original.size === present.size);
 }
 
+const isOutside = (path: string, targets: readonly string[]): boolean =>
+  !isScratchPath(path) && !DISPOSABLE.test(path) && !targets.some((target) => isWithin(path, target));
+
+/** The runtime itself creates the directories above a mount point. */
 const isLoose = (path: string, targets: readonly string[]): boolean =>
-  !isScratchPath(path) &&
-  !DISPOSABLE.test(path) &&
-  !targets.some((target) => isWithin(path, target) || isBelow(target, path));
+  isOutside(path, targets) && !targets.some((target) => isBelow(target, path));
 
 const formatChange = (path: string, isDeleted: boolean): string => (isDeleted ? `${path} (deleted)` : path);
 
@@ -81,13 +93,13 @@ export async function listLayerFiles(
 ): Promise<string[] | undefined> {
   const output = await THIS_MACHINE.run(LIST_LAYERS, [`${directory}/${service}`]);
   if (output === "") return undefined;
-  const lines = output.matchAll(/([cdfl]) (\d+) (-?\d+) (\/[^\0]*)\0/g);
-  const entries = Array.from(lines, ([, type, mode = "", seconds, path = "/"]) => ({
+  const lines = output.matchAll(/([cdfl]) (\d+) (-?\d+) (\d+) (\d+) (\/[^\0]*)\0/g);
+  const entries = Array.from(lines, ([, type, mode = "", seconds, size, owner, path = "/"]) => ({
     path,
     type,
-    stamp: { seconds: Number(seconds), mode: Number.parseInt(mode, 8) },
+    stamp: { seconds: Number(seconds), mode: Number.parseInt(mode, 8), size: Number(size), owner: Number(owner) },
   }));
-  const loose = entries.filter(({ path }) => isLoose(path, targets));
+  const loose = entries.filter(({ path, type }) => (type === "d" ? isOutside(path, targets) : isLoose(path, targets)));
   const directories = await THIS_MACHINE.run(LIST_DIRECTORIES, [`${directory}/${service}`]);
   const opaque = listOpaque(directories).filter((path) => isLoose(path, targets));
   if (loose.length + opaque.length === 0) return [];
@@ -114,11 +126,16 @@ export async function readStamps(docker: Computer, { id }: DockerContainer): Pro
   const list = "TZ=UTC LC_ALL=C tar -tvf - --full-time --numeric-owner --quoting-style=literal";
   const output = await docker.run(`${DOCKER} export "$1" | ${list}`, [id]);
   const lines = output.matchAll(
-    /^.(\S{9}).*? (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)\S* +(.*?)\/?(?: (?:->|link to) .*)?$/gm,
+    /^(.)(\S{9})\S* +(\d+)\/\d+ +(\S+) (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)\S* +(.*?)\/?(?: (?:->|link to) .*)?$/gm,
   );
   const stamps = new Map<string, Stamp>();
-  for (const [, mode = "", day, time, name] of lines)
-    stamps.set(`/${name}`, { seconds: Date.parse(`${day}T${time}Z`) / 1_000, mode: parseMode(mode) });
+  for (const [, type, mode = "", owner, size, day, time, name] of lines)
+    stamps.set(`/${name}`, {
+      seconds: Date.parse(`${day}T${time}Z`) / 1_000,
+      mode: parseMode(mode),
+      size: type === "-" ? Number(size) : undefined,
+      owner: Number(owner),
+    });
   return stamps;
 }
 
@@ -126,8 +143,11 @@ export async function readStamps(docker: Computer, { id }: DockerContainer): Pro
 async function describeFiles(docker: Computer, root: string, paths: readonly string[]) {
   const input = paths.map((path) => `.${path}\0`).join("");
   const output = input === "" ? "" : await docker.run(DESCRIBE, [root], { input });
-  return Array.from(output.matchAll(/(\S+) (\S+) \.([^\0]*)\0/g), ([, mode = "", seconds, path = "/"]) => ({
+  const lines = output.matchAll(/(\S+) (\S+) (\d+) (\d+) \.([^\0]*)\0/g);
+  return Array.from(lines, ([, mode = "", seconds, size, owner, path = "/"]) => ({
     path,
+    size: Number(size),
+    owner: Number(owner),
     seconds: Number(seconds),
     mode: Number.parseInt(mode, 16),
     isFileOrLink: /^[8a]/.test(mode),
@@ -203,6 +223,15 @@ export async function listLooseFiles(
     .filter((path, i) => sorted[i + 1]?.startsWith(path) !== true)
     .map((path) => path.slice(0, -1))
     .filter((path) => isLoose(path, targets));
-  const harmless = pid === undefined ? new Set<string>() : await findHarmless(docker, pid, paths, lines);
-  return paths.filter((path) => !harmless.has(path)).map((path) => formatChange(path, lines.has(`D ${path}`)));
+  const format = (path: string) => formatChange(path, lines.has(`D ${path}`));
+  if (pid === undefined) return paths.map(format);
+  const harmless = await findHarmless(docker, pid, paths, lines);
+  // A directory that has changes or mounts inside it may also have been closed.
+  const leaves = new Set(paths);
+  const changed = [...lines].filter((line) => line.startsWith("C ")).map((line) => line.slice(2));
+  const parents = changed.filter((path) => !leaves.has(path) && isOutside(path, targets));
+  const originals = await readImageStamps(docker, pid, parents);
+  const present = await describeFiles(docker, `/proc/${pid}/root`, parents);
+  const closed = present.filter((one) => isClosed(originals.get(one.path), one)).map(({ path }) => path);
+  return [...closed, ...paths.filter((path) => !harmless.has(path))].map(format);
 }

@@ -27,6 +27,22 @@ describe.skipIf(!isLinux)("the plan for files outside of volumes", () => {
     await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`${base}/site.conf`);
   });
 
+  it("finds a closed directory above an unchanged file, and a replaced file with the old time", async () => {
+    const base = `/usr/..${root}`;
+    await mkdir(`${root}/image/usr`, { recursive: true });
+    await write(`image${root}/uploads/photo`, "data");
+    for (const path of [`${root}/uploads/photo`, `${root}/image${root}/uploads/photo`]) await utimes(path, 1, 1);
+    for (const path of [`${root}/uploads`, `${root}/image${root}/uploads`]) await chmod(path, 0o755);
+    server.rootMount = `1 0 0:1 / / rw - overlay overlay rw,lowerdir=${root}/image,upperdir=/upper`;
+    server.changes = `C ${base}/uploads\nC ${base}/uploads/photo\n`;
+    await plan({ pid: process.pid }, []);
+    await chmod(`${root}/uploads`, 0o700);
+    await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`lost: ${base}/uploads. `);
+    await write("uploads/photo", "other data");
+    await utimes(`${root}/uploads/photo`, 1, 1);
+    await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`${base}/uploads/photo. `);
+  });
+
   it("lists all files outside of volumes, and finds those that appear after the plan", async () => {
     server.changes = "abcdefg"
       .split("")
