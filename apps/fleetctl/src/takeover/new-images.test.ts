@@ -1,8 +1,8 @@
 import { parseOptions } from "@keelson/unit";
 import { expect, it } from "vitest";
 import { Findings } from "./findings.ts";
-import { checkNewImages, type Revision } from "./new-images.ts";
-import type { Comparison } from "./situation.ts";
+import { checkNewImages } from "./new-images.ts";
+import type { Comparison, Revision } from "./situation.ts";
 import { containerOf, mountOf } from "./testing.ts";
 
 const PATH = "/var/lib/rkt/volumes/shop_data";

@@ -1,14 +1,12 @@
 // The cluster refuses an image that would not find a service's data. In a takeover it has no earlier revision to compare
 // with, so Docker's container stands for that.
 import { posix } from "node:path";
-import { type Definition, explainLoss, readLayout, serviceName } from "@keelson/services/definition";
+import { explainLoss, readLayout, serviceName } from "@keelson/services/definition";
 import { quoteShellWord } from "@keelson/types";
 import type { Findings } from "./findings.ts";
 import { listSuccessions, nameMount } from "./matching.ts";
 import { readVariables } from "./settings.ts";
-import type { Comparison } from "./situation.ts";
-
-export type Revision = Pick<Definition, "name" | "options" | "image" | "imageConfig" | "dataDirectory">;
+import type { Comparison, Revision } from "./situation.ts";
 
 /** @param definitions the services that start on other images than Docker's */
 export function checkNewImages(comparison: Comparison, definitions: readonly Revision[], findings: Findings): void {

@@ -1,13 +1,16 @@
 import type { Project, ProjectOptions } from "@keelson/compose";
 import type { ServiceEntity, VolumeEntity } from "@keelson/services/client";
+import type { Definition } from "@keelson/services/definition";
 import type { Context } from "../io.ts";
-import type { Revision } from "./new-images.ts";
 import type { NewReplica, Replica } from "./replicas.ts";
 import type { DockerProject, Site } from "./site.ts";
 import type { Copy } from "./transfer.ts";
 
 /** A service in the Compose file. */
 export type Service = NonNullable<ReturnType<Project["services"]["get"]>>;
+
+/** What decides where a service looks for its data. */
+export type Revision = Pick<Definition, "name" | "options" | "image" | "imageConfig" | "dataDirectory">;
 
 /** The two sides of a project. The checks that apply in both directions need only this. */
 export interface Comparison {
