@@ -65,6 +65,9 @@ function isHarmless(original: Stamp | undefined, present: Stamp, isFileOrLink: b
   return original?.seconds === present.seconds && (original.size === undefined || original.size === present.size);
 }
 
+/** An entrypoint may give a directory to the application's user alone, as that of MariaDB does. */
+const isOpenToApplication = ({ owner, mode }: Stamp): boolean => owner !== 0 && (mode & 0o500) === 0o500;
+
 const isOutside = (path: string, targets: readonly string[]): boolean =>
   !isScratchPath(path) && !DISPOSABLE.test(path) && !targets.some((target) => isWithin(path, target));
 
@@ -232,6 +235,8 @@ export async function listLooseFiles(
   const parents = changed.filter((path) => !leaves.has(path) && isOutside(path, targets));
   const originals = await readImageStamps(docker, pid, parents);
   const present = await describeFiles(docker, `/proc/${pid}/root`, parents);
-  const closed = present.filter((one) => isClosed(originals.get(one.path), one)).map(({ path }) => path);
+  const closed = present
+    .filter((one) => isClosed(originals.get(one.path), one) && !isOpenToApplication(one))
+    .map(({ path }) => path);
   return [...closed, ...paths.filter((path) => !harmless.has(path))].map(format);
 }

@@ -36,8 +36,9 @@ describe.skipIf(!isLinux)("the plan for files outside of volumes", () => {
     server.rootMount = `1 0 0:1 / / rw - overlay overlay rw,lowerdir=${root}/image,upperdir=/upper`;
     server.changes = `C ${base}/uploads\nC ${base}/uploads/photo\n`;
     await plan({ pid: process.pid }, []);
-    await chmod(`${root}/uploads`, 0o700);
+    await chmod(`${root}/uploads`, 0o300);
     await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`lost: ${base}/uploads. `);
+    await chmod(`${root}/uploads`, 0o755);
     await write("uploads/photo", "other data");
     await utimes(`${root}/uploads/photo`, 1, 1);
     await expect(plan({ pid: process.pid }, [])).rejects.toThrow(`${base}/uploads/photo. `);
