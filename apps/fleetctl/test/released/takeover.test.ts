@@ -51,7 +51,7 @@ describe.each(["0.6.0"])("an unfinished takeover of release %s", (release) => {
   });
 
   it("can return to Docker, with the restart policies and the order of the containers", () => {
-    expect(formatRestore(record.containers).match(/(?<=docker\.sock ).*?(?= >)/g)).toEqual([
+    expect(formatRestore(record.containers).match(/(?<=docker\.sock )[^;]*?(?= >)/g)).toEqual([
       "update --restart=unless-stopped web",
       "update --restart=always db",
       "start db",
